@@ -30,12 +30,12 @@ public sealed partial class Agent : IDisposable
 
     private readonly ContainerLister _lister;
     private readonly AgentContext _context;
-    private readonly EngineMonitor _monitor;
-    private readonly RuntimeCalls _calls;
+    private readonly EngineMonitor _engineMonitor;
+    private readonly RuntimeCalls _runtimeCalls;
     private readonly LocalPorts _ports;
     private readonly Worker _worker;
-    private readonly AgentStateFile _file;
-    private readonly ManagerRoster _roster;
+    private readonly AgentStateFile _stateFile;
+    private readonly ManagerRoster _managers;
     private readonly Fence _fence; // stops at-most-once (exclusive) tasks when the lease from the leader expires
     private readonly SessionStatus _status = new();
     private readonly SessionLoop _sessions;
@@ -60,46 +60,46 @@ public sealed partial class Agent : IDisposable
         _lister = new ContainerLister(context.Runtime, context.Clock);
         RunnerTable? runners = null; // dependencies are circular: callbacks use "!" for parts that are created later
         var storage = new NodeStorage(context, () => runners!.Records());
-        _monitor = new EngineMonitor(context, storage, new EngineEvents
+        _engineMonitor = new EngineMonitor(context, storage, new EngineEvents
         {
-            Changed = () => _sessions!.Wake(), Recovered = Recover, Unavailable = outage => _worker!.Apply(outage),
+            Changed = () => _sessions!.Wake(), Recovered = OnEngineRecovered, Unavailable = outage => _worker!.Apply(outage),
         });
-        _calls = new RuntimeCalls(context, _lister, () => _monitor.Current);
-        runners = new RunnerTable(context, _calls, new TaskRunnerEvents
+        _runtimeCalls = new RuntimeCalls(context, _lister, () => _engineMonitor.Current);
+        runners = new RunnerTable(context, _runtimeCalls, new TaskRunnerEvents
         {
             Changed = TaskChanged,
-            SaveNow = () => _file!.Save(),
+            SaveNow = () => _stateFile!.Save(),
             StatusChanged = outbox.Put,
             CallFailed = CallFailed,
         })
         {
             CloneCheck = _status.CloneCheck,
         };
-        _calls.Populator.Tasks = runners.Records;
-        _volumes = new VolumeAgent(context, _monitor);
+        _runtimeCalls.Populator.Tasks = runners.Records;
+        _volumes = new VolumeAgent(context, _engineMonitor);
         _meter = new TaskMeter(context, runners);
         _logSinks = LogSink.Loops(context, runners.Records);
         _usage = new UsageSampler(context, () => runners.Records())
         {
-            Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.SetMemoryPressure,
+            Sampled = () => _sessions!.Wake(), PressureChanged = _engineMonitor.SetMemoryPressure,
         };
-        _images = new ImageAgent(context, storage, runners, _monitor.RequestRefresh);
+        _images = new ImageAgent(context, storage, runners, _engineMonitor.RequestRefresh);
         _imageGuard = new ImageGuard(
             context, storage, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
         storage.Images?.Changed = () =>
         {
-            _monitor.OnPushedImagesChanged();
+            _engineMonitor.OnPushedImagesChanged();
             _imageGuard.ImagesChanged();
         };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
-        _ports = new LocalPorts(context.Network, runners.Records, () => _monitor.Current.RunsImages);
-        _worker = new Worker(context, runners, outbox, _lister) { ListFailed = _monitor.RequestRefresh };
-        _roster = new ManagerRoster(context.Options.Managers, context.Options.BootstrapManagers);
-        _file = new AgentStateFile(
-            context, () => new AgentState { Tasks = runners.Records(), Session = _roster.Settings });
+        _ports = new LocalPorts(context.Network, runners.Records, () => _engineMonitor.Current.RunsImages);
+        _worker = new Worker(context, runners, outbox, _lister) { ListFailed = _engineMonitor.RequestRefresh };
+        _managers = new ManagerRoster(context.Options.Managers, context.Options.BootstrapManagers);
+        _stateFile = new AgentStateFile(
+            context, () => new AgentState { Tasks = runners.Records(), Session = _managers.Settings });
         var networks = new KnownNetworks();
         _engineNetworks = new EngineNetworkReconciler(context, networks);
-        _standalone = new StandaloneLoops(context, _roster, networks);
+        _standalone = new StandaloneLoops(context, _managers, networks);
         networks.Changed = areNetworksChanged =>
         {
             _engineNetworks.RequestSync(isUrgent: areNetworksChanged);
@@ -108,38 +108,38 @@ public sealed partial class Agent : IDisposable
         var lease = new ManagerLease(
             Path.Combine(context.Options.DataDirectory, ManagerLease.FileName), context.Uptime,
             context.Loggers.For("Agents.ManagerLease"));
-        _fence = new Fence(context, runners, lease) { RenewalsNeeded = () => _sessions!.Wake() };
-        var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
+        _fence = new Fence(context, runners, lease) { OnLeaseNeeded = () => _sessions!.Wake() };
+        var session = new AgentSessionContext(_worker, outbox, _engineMonitor, _managers)
         {
             Networks = networks, SettingsChanged = OnSettingsChanged, Lease = lease, Fence = _fence, Volumes = _volumes,
             Streams = _streams, Usage = _usage, Status = _status,
         };
-        _trust = new TrustReconciler(context, _roster, OnIdentityRenewed, () => _renewal!.Wake());
+        _trust = new TrustReconciler(context, _managers, OnIdentityRenewed, () => _renewal!.Wake());
         _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
-        _renewal = new CertificateRenewal(context, _roster, _trust);
+        _renewal = new CertificateRenewal(context, _managers, _trust);
         outbox.Ready = _sessions.Wake;
         context.Network.Changed = OnNetworkChanged;
     }
 
     /// <summary>The runtime's last description. <see cref="NodeDescription.RuntimeError"/> holds any failure.</summary>
-    public NodeDescription Description => _monitor.Current;
+    public NodeDescription Description => _engineMonitor.Current;
 
     /// <inheritdoc cref="TaskMeter.ReadAsync"/>
     public Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) => _meter.ReadAsync(ct);
 
     /// <summary><c>ip:port</c> of the known managers, the preferred one first.</summary>
-    public ImmutableArray<string> Managers => _roster.Known;
+    public ImmutableArray<string> Managers => _managers.Known;
 
     /// <summary>The desired role that the managers last sent; null if they never sent one.</summary>
-    public NodeRole? DesiredRole => _roster.Settings.Role;
+    public NodeRole? DesiredRole => _managers.Settings.Role;
 
-    public bool HasSession => _roster.HasSession;
+    public bool HasSession => _managers.HasSession;
 
     /// <inheritdoc cref="SessionStatus.Failure"/>
     public SessionFailure? SessionFailure => _status.Failure;
 
     /// <inheritdoc cref="ManagerRoster.Suggest"/>
-    public void SuggestManager(string manager) => _roster.Suggest(manager);
+    public void SuggestManager(string manager) => _managers.Suggest(manager);
 
     /// <inheritdoc cref="TrustReconciler.TryCatchUpAsync"/>
     public Task<bool> TryCatchUpAsync(string manager, CancellationToken ct) =>
@@ -148,18 +148,18 @@ public sealed partial class Agent : IDisposable
     /// <summary>Runs until cancelled. If one loop fails, all stop and its exception is thrown.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        var state = _file.Load();
-        _roster.Update(state.Session);
+        var state = _stateFile.Load();
+        _managers.Update(state.Session);
         var tasks = new ExclusiveTaskFiles(_context.Options.DataDirectory, _log).MarkFenced(state.Tasks);
-        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.RefreshAsync(FirstDescribeTimeout, ct));
+        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _engineMonitor.RefreshAsync(FirstDescribeTimeout, ct));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Task[] loops =
         [
-            _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
+            _worker.RunAsync(stop.Token), _engineMonitor.RunAsync(stop.Token), _stateFile.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
             .. _standalone.Start(stop.Token), _fence.RunAsync(stop.Token),
             _trust.ReconcileAsync(stop.Token), _trust.CatchUpAsync(stop.Token),
-            _volumes.WatchAsync(stop.Token), _volumes.RemoveAsync(stop.Token), _streams.RunAsync(stop.Token),
+            _volumes.WatchAsync(stop.Token), _volumes.RunRemovalsAsync(stop.Token), _streams.RunAsync(stop.Token),
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.WriteIdentitiesAsync(stop.Token),
             _imageGuard.RunAsync(stop.Token),
         ];
@@ -199,7 +199,7 @@ public sealed partial class Agent : IDisposable
         if (!await _context.IsHostStopping(_context.Clock, ct))
             return;
         LogHostShutdown();
-        _monitor.OnHostShutdown();
+        _engineMonitor.OnHostShutdown();
         await _context.Network.LeaveLoadBalancersAsync(ct);
         // An election, such as after another manager's shutdown, interrupts the session.
         var start = _context.Clock.GetTimestamp();
@@ -222,7 +222,7 @@ public sealed partial class Agent : IDisposable
     public void Dispose()
     {
         _worker.Dispose();
-        _calls.Dispose();
+        _runtimeCalls.Dispose();
         _images.Dispose();
         _lister.Dispose();
         _sessions.Dispose();
@@ -246,13 +246,13 @@ public sealed partial class Agent : IDisposable
 
     private void OnSettingsChanged()
     {
-        _file.Changed();
-        _trust.SetDesired(_roster.Settings.Trust);
-        _usage.SetPeriod(_roster.Settings.UsagePeriod);
+        _stateFile.Changed();
+        _trust.SetDesired(_managers.Settings.Trust);
+        _usage.SetPeriod(_managers.Settings.UsagePeriod);
         _renewal.Wake();
     }
 
-    private void Recover()
+    private void OnEngineRecovered()
     {
         _worker.Recover();
         _standalone.EngineRecovered();
@@ -261,13 +261,13 @@ public sealed partial class Agent : IDisposable
 
     private void TaskChanged()
     {
-        _file.Changed();
+        _stateFile.Changed();
         _ports.Refresh();
     }
 
     private void OnNetworkChanged()
     {
-        _monitor.OnNetworkingChanged();
+        _engineMonitor.OnNetworkingChanged();
         _sessions.Wake();
     }
 
@@ -276,7 +276,7 @@ public sealed partial class Agent : IDisposable
         AgentInstruments.FailedCalls.Add(1);
         LogCallFailed(task.Value, call.GetType().Name, error.Message);
         if (error.Failure == RuntimeFailure.Unavailable)
-            _monitor.RequestRefresh();
+            _engineMonitor.RequestRefresh();
     }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "the host is shutting down: stopping this node's tasks")]

@@ -34,7 +34,7 @@ internal static class AgentInstruments
     private static string? ActionOf(Step.Call call) => call switch
     {
         Step.Prepare => "create",
-        Step.Start or StartMember => "start",
+        Step.Start or StartPodContainer => "start",
         Step.Stop or StopSidecar => "stop",
         Step.Remove => "delete",
         _ => null,

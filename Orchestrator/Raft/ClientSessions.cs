@@ -45,7 +45,7 @@ internal sealed class ClientSessions(
     public void End(in CommandEnvelope envelope, Applied result) =>
         _byClient[envelope.Client].Value.Add(envelope.Sequence, result, maxResults);
 
-    public SessionsImage ToImage() => new()
+    public SessionsImage ToSnapshot() => new()
     {
         ForgottenThrough = _forgottenThrough,
         Clients = [.. _byUse.Select(ClientImage.Of)],
@@ -57,7 +57,7 @@ internal sealed class ClientSessions(
         _byUse.Clear();
         _forgottenThrough = image.ForgottenThrough;
         foreach (var client in image.Clients)
-            client.Fill(AddSession(client.Id, client.LastUsed));
+            client.RestoreResultsInto(AddSession(client.Id, client.LastUsed));
     }
 
     private ClientSession AddSession(UInt128 client, ulong index)

@@ -9,7 +9,7 @@ internal sealed class LeaderlessTimer(NodeLoopContext context)
     private long _since;
 
     /// <param name="now">in ticks</param>
-    public void Check(long now)
+    public void ResetIfLeaderKnown(long now)
     {
         if (!context.Core.Leader.IsNone)
             _since = now;

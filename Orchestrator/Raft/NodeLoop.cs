@@ -27,7 +27,7 @@ internal sealed class NodeLoop
     private readonly LeaderlessTimer _leaderless;
     private readonly StatusPublisher _status;
     private readonly Predicate<MemberId> _isHostUp;
-    private (Membership? Now, Membership? Before) _peersFrom;
+    private (Membership? Now, Membership? Before) _connectedMemberships;
     private LeaderInTerm _leader;
     private long _now;
     private bool _isFlushing;
@@ -116,7 +116,7 @@ internal sealed class NodeLoop
         for (var i = 0; i < ticks; i++)
             _core.Tick(_isHostUp);
         ElectIfOnlyVoter();
-        _leaderless.Check(_now);
+        _leaderless.ResetIfLeaderKnown(_now);
         if (ticks == 0)
             return;
         _status.Tick();
@@ -232,9 +232,9 @@ internal sealed class NodeLoop
     private void UpdatePeers()
     {
         var (now, before) = (_core.Membership, _core.PreviousMembership);
-        if (!ReferenceEquals(_peersFrom.Now, now) || !ReferenceEquals(_peersFrom.Before, before))
+        if (!ReferenceEquals(_connectedMemberships.Now, now) || !ReferenceEquals(_connectedMemberships.Before, before))
             _context.Transport.SetPeers(now.Union(before));
-        _peersFrom = (now, before);
+        _connectedMemberships = (now, before);
     }
 
     private void Flushed(Flush flush, InstalledSnapshot? installed)

@@ -35,7 +35,7 @@ internal static class NodeOpener
     {
         Directory = options.Directory,
         Node = options.Node,
-        IfNew = context.IfNew ?? BootstrapMember(options, context),
+        IfNew = context.InitialMember ?? BootstrapMember(options, context),
         Seal = context.Seal,
         SegmentBytes = options.SegmentBytes,
         KeptEntries = options.KeptEntries,
@@ -61,7 +61,7 @@ internal static class NodeOpener
             Start = new AppliedState(start.Snapshot, start.Membership),
             Inbox = new NodeInbox(options, wake.Set),
             Wake = wake,
-            Board = new StatusBoard(new MemberStatus
+            StatusPublisher = new StatusBoard(new MemberStatus
             {
                 Self = self,
                 Membership = core.Membership,

@@ -75,7 +75,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         if (command.Result is { } result)
             proposal.Complete(result);
         else
-            proposal.Fail(Failed(ProposalFailure.Overloaded, "the proposal was retried too late", proposal));
+            proposal.Fail(ExceptionFor(ProposalFailure.Overloaded, "the proposal was retried too late", proposal));
     }
 
     /// <summary>The leader rejected a forwarded command.</summary>
@@ -105,7 +105,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             FenceTerm = proposal.FenceTerm,
             Command = proposal.Command,
         };
-        (proposal.SentAt, proposal.IsParked) = (now, false);
+        (proposal.SentAt, proposal.AwaitsResend) = (now, false);
         var result = core.Forward(envelope.Encode(), proposal.Sequence);
         if (result == ProposeResult.Accepted)
             proposal.PendingSends++;
@@ -131,16 +131,16 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     private void Park(Proposal proposal)
     {
-        if (proposal.IsParked)
+        if (proposal.AwaitsResend)
             return;
-        proposal.IsParked = true;
+        proposal.AwaitsResend = true;
         _parked.Add(proposal);
     }
 
     private void Fail(ulong sequence, ProposalFailure failure, string reason)
     {
         if (Remove(sequence) is { } proposal)
-            proposal.Fail(Failed(failure, reason, proposal));
+            proposal.Fail(ExceptionFor(failure, reason, proposal));
     }
 
     private Proposal? Remove(ulong sequence)
@@ -154,7 +154,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     }
 
     /// <summary>A copy that was sent and not rejected may still be committed, so the outcome is unknown.</summary>
-    private static ProposalException Failed(ProposalFailure failure, string reason, Proposal proposal) => new(
+    private static ProposalException ExceptionFor(ProposalFailure failure, string reason, Proposal proposal) => new(
         failure,
         proposal.PendingSends == 0
             ? $"the change was not made: {reason}. Try again."

@@ -24,7 +24,7 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
     public int PendingSends { get; set; }
 
     /// <summary>The proposal waits to be resent to a leader.</summary>
-    public bool IsParked { get; set; }
+    public bool AwaitsResend { get; set; }
 
     /// <summary>When the loop dequeued the proposal, in ticks.</summary>
     public long DequeuedAt { get; set; }

@@ -22,7 +22,7 @@ public sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimeProv
     public DiskSeal? Seal { get; init; }
 
     /// <summary>The member's identity for a new directory; null to bootstrap a new group.</summary>
-    public NewMember? IfNew { get; init; }
+    public NewMember? InitialMember { get; init; }
 }
 
 internal sealed class NodeLoopContext
@@ -46,7 +46,7 @@ internal sealed class NodeLoopContext
 
     public required Signal Wake { get; init; }
 
-    public required StatusBoard Board { get; init; }
+    public required StatusBoard StatusPublisher { get; init; }
 
     public required RaftContext Dependencies { get; init; }
 

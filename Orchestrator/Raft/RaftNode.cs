@@ -30,7 +30,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
         _loop = new NodeLoop(context);
     }
 
-    public MemberStatus Status => _context.Board.Current;
+    public MemberStatus Status => _context.StatusPublisher.Current;
 
     public ulong AppliedIndex => _context.AppliedIndex;
 
@@ -125,10 +125,10 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     }
 
     /// <summary>Returns the current leadership or waits for the next; null when the node stops.</summary>
-    public Task<Leadership?> AwaitLeadershipAsync(CancellationToken ct) => _context.Board.AwaitLeadershipAsync(ct);
+    public Task<Leadership?> AwaitLeadershipAsync(CancellationToken ct) => _context.StatusPublisher.AwaitLeadershipAsync(ct);
 
     /// <summary>The status now, and after each change of leader or members. A slow reader skips some.</summary>
-    public IAsyncEnumerable<MemberStatus> WatchAsync(CancellationToken ct) => _context.Board.WatchAsync(ct);
+    public IAsyncEnumerable<MemberStatus> WatchAsync(CancellationToken ct) => _context.StatusPublisher.WatchAsync(ct);
 
     /// <summary>Call only within <see cref="ChangeAsync"/> and <see cref="CallAsync"/>.</summary>
     internal bool IsReachable(MemberId member) => _context.IsReachable(member);
@@ -190,7 +190,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     private async Task CloseAsync(string reason)
     {
         _context.Inbox.Close(reason);
-        _context.Board.Close();
+        _context.StatusPublisher.Close();
         await _loop.CloseAsync(reason);
     }
 

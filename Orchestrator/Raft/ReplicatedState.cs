@@ -44,7 +44,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
     /// <inheritdoc cref="IStateMachine.CaptureSnapshot"/>
     public Action<IBufferWriter<byte>> CaptureSnapshot()
     {
-        var sessions = _sessions.ToImage();
+        var sessions = _sessions.ToSnapshot();
         var state = machine.CaptureSnapshot();
         return output =>
         {

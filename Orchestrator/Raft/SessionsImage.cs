@@ -40,7 +40,7 @@ public sealed record ClientImage
         Results = [.. session.Results.Select(result => ResultImage.Of(result.Key, result.Value))],
     };
 
-    internal void Fill(ClientSession session)
+    internal void RestoreResultsInto(ClientSession session)
     {
         session.DropBelow(Floor);
         foreach (var result in Results)

@@ -48,7 +48,7 @@ internal sealed partial class StatusPublisher(NodeLoopContext context)
             Peers = _peers,
             LostData = core.LostData ?? "",
         };
-        context.Board.Publish(status, leadership);
+        context.StatusPublisher.Publish(status, leadership);
         if (status.LostData.Length > 0 && !_hasLoggedLoss)
             LogLostData(status.LostData);
         _hasLoggedLoss |= status.LostData.Length > 0;

@@ -9,4 +9,4 @@ if (OperatingSystem.IsWindows())
 }
 
 return await CliApplication.RunAsync(
-    args, hostCommands: [], checkHost: () => Task.FromResult<IReadOnlyList<FindingDto>>([]), CancellationToken.None);
+    args, executableCommands: [], checkHost: () => Task.FromResult<IReadOnlyList<FindingDto>>([]), CancellationToken.None);

@@ -76,7 +76,7 @@ public sealed class AutoscalerTests
     [TestCase(",up-select=disabled", 1, ScalingLimit.Disabled)]
     public void A_forecast_follows_the_rates_from_zero(string behavior, int expected, ScalingLimit limit)
     {
-        var decision = new Autoscaler(Policy($"min=0,max=50,rps=1{behavior}")).Decide(new(Start, 0, []) { Floor = 40 });
+        var decision = new Autoscaler(Policy($"min=0,max=50,rps=1{behavior}")).Decide(new(Start, 0, []) { ForecastMinimum = 40 });
         Assert.That((decision.To, decision.Limit), Is.EqualTo((expected, limit)));
     }
 
@@ -89,7 +89,7 @@ public sealed class AutoscalerTests
     public void Only_requests_and_forecasts_move_a_service_to_and_from_zero(int current, TrafficDemand demand, int floor, int expected)
     {
         var policy = Policy("min=0,max=9,rps=1");
-        var input = new ScalingInput(Start, current, [new(policy.Targets[0], 0, current)]) { Traffic = demand, Floor = floor };
+        var input = new ScalingInput(Start, current, [new(policy.Targets[0], 0, current)]) { Traffic = demand, ForecastMinimum = floor };
         Assert.That(new Autoscaler(policy).Decide(input).To, Is.EqualTo(expected));
     }
 
@@ -119,7 +119,7 @@ public sealed class AutoscalerTests
         var scaler = new Autoscaler(policy);
         for (var second = 0; second < seconds; second++)
         {
-            var next = scaler.Decide(new(Start.AddSeconds(second), count, [new(policy.Targets[0], load(second), count)]) { Floor = floor?.Invoke(second) ?? 0 }).To;
+            var next = scaler.Decide(new(Start.AddSeconds(second), count, [new(policy.Targets[0], load(second), count)]) { ForecastMinimum = floor?.Invoke(second) ?? 0 }).To;
             if (next != count)
                 changes.Add($"{second}:{count = next}");
         }

@@ -30,7 +30,7 @@ internal sealed class BackupLineageTests
         }
         _rig.ForgetRuns();
         Assert.That(_rig.RestoreEarlier("data").Refusal, Does.Contain("was replaced"));
-        _rig.Snapshots.RemoveAll(one => SnapshotNames.IsUndo(one.Snapshot));
+        _rig.Snapshots.RemoveAll(one => SnapshotNames.IsSafetySnapshot(one.Snapshot));
         Assert.That((_rig.Data, _rig.Saved("data")), Is.EqualTo(("orders", "orders empty")));
         _rig.Write("more");
         Assert.That((_rig.BackUp("data").Warning, _rig.Saved("data")), Is.EqualTo(("", cause == "new cluster" ? "orders more" : "more")));

@@ -32,7 +32,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public Action Changed { get; set; } = static () => { };
 
-    public ImmutableArray<ServiceId> TakeDemand() => [];
+    public ImmutableArray<ServiceId> TakeActivationRequests() => [];
 
     /// <summary>Applies each update immediately. If false, the test calls <see cref="Enforce"/>.</summary>
     public bool IsQuick { get; set; } = true;

@@ -268,7 +268,7 @@ public sealed class CertificatePlanTests
         for (var attempts = 1; attempts <= 4; attempts++)
         {
             _plane.Apply(Change.Update(CertificateRows.Failed(
-                CertificateRows.Attempting(Row, _plane.Now), new AcmeException("refused"), "wrong record", AcmeSettings.Default, _plane.Now)));
+                CertificateRows.WithAttempt(Row, _plane.Now), new AcmeException("refused"), "wrong record", AcmeSettings.Default, _plane.Now)));
             Assert.That(_plane.Plan().Unreachable, Has.Count.EqualTo(attempts < 4 ? 1 : 0));
             _plane.Advance(TimeSpan.FromMinutes(1));
         }

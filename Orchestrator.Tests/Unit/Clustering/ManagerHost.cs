@@ -153,7 +153,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         var options = new RaftNodeOptions { Directory = directory, Node = NodeId.Value };
         Node = RaftNode.Open(options, new RaftContext(Store, NullLogger.Instance, TimeProvider.System)
         {
-            Transport = _transport, IfNew = ifNew, Format = Format,
+            Transport = _transport, InitialMember = ifNew, Format = Format,
         });
         _receiver = new PeerReceiver(() => Node.Status, Node.ReceiveAsync, new PeerOptions())
         {

@@ -146,7 +146,7 @@ public sealed class DeploymentOutcomeTests
             await _commands.SucceedAsync("stack deploy -d --resolve-image never shop", $"services: {{{services}}}");
             Run(30);
         }
-        Assert.That((Outcomes, new StackRevisions(State, "shop").Previous), Is.EqualTo(("Succeeded Failed Succeeded Succeeded", 1)));
+        Assert.That((Outcomes, new StackRevisions(State, "shop").DefaultRollbackTarget), Is.EqualTo(("Succeeded Failed Succeeded Succeeded", 1)));
     }
 
     [Test]

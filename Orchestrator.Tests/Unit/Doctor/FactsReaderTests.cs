@@ -54,6 +54,6 @@ public sealed class FactsReaderTests
     {
         var options = new DaemonOptions { DataDirectory = directory, Runtime = RuntimeChoice.Process };
         return new FactsReader(new HostContext(options, TimeProvider.System, NullLoggerFactory.Instance), disk)
-            .ReadAsync(membership: null, CancellationToken.None);
+            .ReadAsync(runningNode: null, CancellationToken.None);
     }
 }

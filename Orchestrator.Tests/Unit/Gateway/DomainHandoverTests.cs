@@ -49,12 +49,12 @@ public sealed class DomainHandoverTests
         Assert.That(Routes(), Is.EqualTo("a.test=blue1 b.test=green1"));
         _plane.ChangeTask("blue1", task => task with { Desired = TaskState.Remove });
         Assert.That(Routes(), Is.EqualTo("a.test=blue1 b.test=green1"));
-        Assert.That(_table.Retains(new("blue1")));
+        Assert.That(_table.ServesDuringHandover(new("blue1")));
         if (stack is null)
-            _plane.Advance(DomainHandover.Limit);
+            _plane.Advance(DomainHandover.NewOwnerTimeout);
         else
             Add("renamed", "a.test", stack);
-        Assert.That((Routes(), _table.Retains(new("blue1"))), Is.EqualTo((expected, false)));
+        Assert.That((Routes(), _table.ServesDuringHandover(new("blue1"))), Is.EqualTo((expected, false)));
         _plane.Advance(TimeSpan.FromMinutes(1));
         Assert.That(Routes(), Does.Not.Contain("held"));
     }

@@ -161,7 +161,7 @@ public sealed class GatewayRoutesTests
         AddService("api", (HttpOptions.Ports, "80"));
         Assert.That(NeedsProxy(caller));
 
-        bool NeedsProxy(ServiceId id) => SchedulingRequest.Of(_plane.State.Service(id)!, _plane.State).Needs.HasFlag(AgentAbilities.Gateway);
+        bool NeedsProxy(ServiceId id) => SchedulingRequest.Of(_plane.State.Service(id)!, _plane.State).RequiredAbilities.HasFlag(AgentAbilities.Gateway);
     }
 
     [Test]

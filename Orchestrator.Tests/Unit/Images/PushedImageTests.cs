@@ -51,7 +51,7 @@ public sealed class PushedImageTests
         AddNode("a");
         _plane.UpdateService(AddService(First, 1), spec => WithImage(spec, Second), template: true);
         _plane.Converge();
-        Assert.That(ImageCatalog.Needed(_plane.State), Is.EquivalentTo(new[] { First, Second }));
+        Assert.That(ImageCatalog.NeededImages(_plane.State), Is.EquivalentTo(new[] { First, Second }));
     }
 
     [Test]
@@ -110,7 +110,7 @@ public sealed class PushedImageTests
     {
         var copies = Enumerable.Range(0, PushedImage.CollectAbove + excess)
             .Select(number => Copy("app:1@" + PushedReference.DigestOf([(byte)number]), 0));
-        Assert.That(ImageCatalog.NeedsCollection(AddNode("a", [.. copies])), Is.EqualTo(excess > 0));
+        Assert.That(ImageCatalog.NeedsGarbageCollection(AddNode("a", [.. copies])), Is.EqualTo(excess > 0));
     }
 
     [Test]

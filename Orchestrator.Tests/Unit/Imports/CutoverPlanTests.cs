@@ -227,7 +227,7 @@ public sealed class CutoverPlanTests
         Assert.That(Open(clusters.Plan("web").Findings).Single(), Does.EndWith("no setting TaskTemplate.Resources.SwapBytes"));
         clusters.CutOver(CutoverPhase.Moved, "web");
         var stopped = clusters.Scene.Old.Services[0];
-        Assert.That(stopped.Current.Spec.TaskTemplate!.Placement!.Constraints, Has.One.EqualTo(CutoverRecord.Hold));
+        Assert.That(stopped.Current.Spec.TaskTemplate!.Placement!.Constraints, Has.One.EqualTo(CutoverRecord.StopConstraint));
         Assert.That(stopped.Original.ToJsonString(), Is.EqualTo(original.ToJsonString()));
     }
 

@@ -104,7 +104,7 @@ public sealed class ImportCommandTests
         await using var swarm = await SwarmAsync(JsonNode.Parse(Empty)!);
         var web = JsonNode.Parse(Web)!.AsObject();
         var record = CutoverRecord.Begin(web, (string)(await host.GetAsync("/swarm")).Json["ID"]!);
-        Serve(swarm, (record with { Phase = CutoverPhase.Switching }).Constrain(web, [CutoverRecord.Hold]), (request, spec) =>
+        Serve(swarm, (record with { Phase = CutoverPhase.Switching }).Constrain(web, [CutoverRecord.StopConstraint]), (request, spec) =>
         {
             if (request.Method == "POST")
                 host.CreateServiceAsync("web").GetAwaiter().GetResult();
@@ -112,7 +112,7 @@ public sealed class ImportCommandTests
         });
         var outcome = await RunAsync(host, "import", "rollback", "--from", swarm.Address, "web");
         Assert.That(outcome.Error, Does.Contain("another command has just created service web"));
-        Assert.That(swarm.Seen.Single(request => request.Method == "POST").Body, Does.Contain(CutoverRecord.Hold));
+        Assert.That(swarm.Seen.Single(request => request.Method == "POST").Body, Does.Contain(CutoverRecord.StopConstraint));
     }
 
     [TestCase("swarm", "--from is required")]

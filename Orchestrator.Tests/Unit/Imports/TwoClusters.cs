@@ -95,7 +95,7 @@ internal sealed class TwoClusters
         var plan = Plan(units);
         foreach (var move in plan.Services)
         {
-            Specs[move.Old.Id] = (move.Record with { Phase = phase }).Constrain(Specs[move.Old.Id], [CutoverRecord.Hold]);
+            Specs[move.Old.Id] = (move.Record with { Phase = phase }).Constrain(Specs[move.Old.Id], [CutoverRecord.StopConstraint]);
             Containers.RemoveAll(container => container.ServiceId == move.Old.Id);
             Tasks.RemoveAll(task => task.ServiceId == move.Old.Id);
             if (phase == CutoverPhase.Moved)

@@ -40,7 +40,7 @@ public sealed class FirewallPlanTests
     {
         var listing = owner.Split('|');
         Assert.That(Plan6(listing).Select(command => command.Split(' ', 4)[3]), Is.EquivalentTo(expected.Split('|')));
-        Assert.That(FirewallPlan.Open(listing, isIpv6: false, "sn1", innerPort: 0), Has.None.Contains("conntrack"));
+        Assert.That(FirewallPlan.InstallCommands(listing, isIpv6: false, "sn1", innerPort: 0), Has.None.Contains("conntrack"));
     }
 
     [Test]
@@ -53,7 +53,7 @@ public sealed class FirewallPlanTests
         Assert.That(Plan6(["-P INPUT DROP", .. closed]), Is.Empty);
         Assert.That(Plan6(closed),
             Is.EqualTo(new[] { "-I FORWARD 2 -o sn0 -j ACCEPT", $"-D FORWARD {Replies}", $"-D FORWARD {Drop}" }));
-        Assert.That(FirewallPlan.Close(closed, "sn1"), Is.EqualTo(closed[1..].Select(rule => $"-D{rule[2..]}")));
+        Assert.That(FirewallPlan.RemoveCommands(closed, "sn1"), Is.EqualTo(closed[1..].Select(rule => $"-D{rule[2..]}")));
     }
 
     private static IEnumerable<string> Appended(string rules) => rules.Split('|').Select(rule => $"-A FORWARD {rule}");
@@ -64,13 +64,13 @@ public sealed class FirewallPlanTests
         const string rule = "OUTPUT -o sn1 -p udp -m udp --dport 4790 -j ACCEPT";
         string[] opened = ["-P OUTPUT DROP", $"-A {rule}"];
 
-        Assert.That(FirewallPlan.Open(opened[..1], isIpv6: false, "sn1", 4790), Is.EqualTo([$"-I {rule}"]));
-        Assert.That(FirewallPlan.Open(opened, isIpv6: false, "sn1", 4790), Is.Empty);
-        Assert.That(FirewallPlan.Close(opened, "sn1"), Is.EqualTo([$"-D {rule}"]));
+        Assert.That(FirewallPlan.InstallCommands(opened[..1], isIpv6: false, "sn1", 4790), Is.EqualTo([$"-I {rule}"]));
+        Assert.That(FirewallPlan.InstallCommands(opened, isIpv6: false, "sn1", 4790), Is.Empty);
+        Assert.That(FirewallPlan.RemoveCommands(opened, "sn1"), Is.EqualTo([$"-D {rule}"]));
     }
 
-    private static string[] Plan6(string[] listing) => [.. FirewallPlan.Open(listing, isIpv6: true, "sn1", innerPort: 0)];
+    private static string[] Plan6(string[] listing) => [.. FirewallPlan.InstallCommands(listing, isIpv6: true, "sn1", innerPort: 0)];
 
     private static string[] Plan(IEnumerable<string> forward) =>
-        [.. FirewallPlan.Open([.. forward.Select(rule => $"-A FORWARD {rule}")], isIpv6: false, "sn1", innerPort: 0)];
+        [.. FirewallPlan.InstallCommands([.. forward.Select(rule => $"-A FORWARD {rule}")], isIpv6: false, "sn1", innerPort: 0)];
 }

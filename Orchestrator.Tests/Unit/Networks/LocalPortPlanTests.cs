@@ -18,8 +18,8 @@ public sealed class LocalPortPlanTests
         var more = full.Next([Task(0, "10.1.1.1"), .. tasks, Task(99, "")]);
 
         Assert.That(more.Unmapped.Select(port => $"{port}"), Is.EqualTo(new[] { "tcp/10.1.1.1:9000" }));
-        Assert.That(more.Ports.Select(port => $"{port.Key} {port.Entry4}"),
-            Is.EqualTo(full.Ports.Select(port => $"{port.Key} {port.Entry4}").Append("tcp/9000 169.254.77.2")));
+        Assert.That(more.Ports.Select(port => $"{port.Key} {port.RouterIp4}"),
+            Is.EqualTo(full.Ports.Select(port => $"{port.Key} {port.RouterIp4}").Append("tcp/9000 169.254.77.2")));
         Assert.That(more.Next([Task(0, "10.1.1.1"), .. tasks.Skip(1)]).Unmapped, Is.Empty);
     }
 
@@ -30,9 +30,9 @@ public sealed class LocalPortPlanTests
         var before = LocalPortPlan.Empty.Next(tasks[20..]);
         var after = before.Next(tasks[..30]);
         Assert.That(
-            tasks[20..30].Select(task => after.Entries[System.Net.IPAddress.Parse(task.Ports[0].HostIp)]),
-            Is.EqualTo(tasks[20..30].Select(task => before.Entries[System.Net.IPAddress.Parse(task.Ports[0].HostIp)])));
-        Assert.That(after.Entries.Values.Distinct().Count(), Is.EqualTo(30));
+            tasks[20..30].Select(task => after.RouterIpByHostIp[System.Net.IPAddress.Parse(task.Ports[0].HostIp)]),
+            Is.EqualTo(tasks[20..30].Select(task => before.RouterIpByHostIp[System.Net.IPAddress.Parse(task.Ports[0].HostIp)])));
+        Assert.That(after.RouterIpByHostIp.Values.Distinct().Count(), Is.EqualTo(30));
     }
 
     private static PublishedTask Task(int number, string at) => new(

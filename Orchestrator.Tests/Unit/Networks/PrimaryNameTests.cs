@@ -130,8 +130,8 @@ public sealed class PrimaryNameTests
         _plane.ChangeNode("two", node => node with { Description = node.Description with { Abilities = default } });
         AssertLeadsTo(null);
         var (used, other) = (_plane.State.NetworkNamed("net")!, _plane.AddNetwork("other"));
-        Assert.That(PrimaryNameNeeds.Of(_plane.State, [used]), Is.EqualTo(AgentAbilities.RoleProbes));
-        Assert.That(PrimaryNameNeeds.Of(_plane.State, [other]), Is.EqualTo(AgentAbilities.None));
+        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [used]), Is.EqualTo(AgentAbilities.RoleProbes));
+        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [other]), Is.EqualTo(AgentAbilities.None));
     }
 
     private void AssertLeadsTo(ServiceTask? primary)

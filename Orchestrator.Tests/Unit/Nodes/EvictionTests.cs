@@ -208,7 +208,7 @@ public sealed class EvictionTests
         plane.AddNode("a", node => Having(node, Offers(4, Unit("u1"), Unit("u2"))));
         var id = Add("low", 3, Needs(0, Gpus(1)));
         var plan = PlacementPlan.Of(plane.State, plane.State.Service(id)!, plane.Now);
-        Assert.That((plan.Placed, plan.Explanation.Fitting), Is.EqualTo((2, 0)));
+        Assert.That((plan.Placed, plan.Explanation.EligibleCount), Is.EqualTo((2, 0)));
         Assert.That(plan.Explanation.Reason, Does.Contain("insufficient resources"));
     }
 

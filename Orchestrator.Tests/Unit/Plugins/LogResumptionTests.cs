@@ -52,7 +52,7 @@ public sealed class LogResumptionTests
     {
         var (resumption, positions, hasGap) = (new LogResumption(from), new List<SinkPosition>(), false);
         foreach (var line in log.Where(line => !(line.Timestamp < resumption.Since)))
-            if (resumption.Take(line, out var followsGap) is { } position)
+            if (resumption.PositionIfNew(line, out var followsGap) is { } position)
             {
                 positions.Add(position);
                 hasGap |= followsGap;

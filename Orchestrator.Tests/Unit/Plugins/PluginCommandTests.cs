@@ -141,7 +141,7 @@ public sealed class PluginCommandTests
         await SucceedAsync("plugin enable -d demo token=a");
         await using var plugins = _host.Context.Plugins!;
         plugins.Assign([Demo!]);
-        await Eventually.True("the start", () => plugins.Supervised[0].Phase == PluginPhase.Running);
+        await Eventually.True("the start", () => plugins.ClusterPlugins[0].Phase == PluginPhase.Running);
         var helper = Path.Combine(folder, "helper");
         await File.WriteAllTextAsync(helper, "");
         File.SetUnixFileMode(helper, PluginFolder.Private | UnixFileMode.GroupWrite);

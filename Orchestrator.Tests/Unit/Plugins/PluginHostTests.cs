@@ -62,11 +62,11 @@ public sealed class PluginHostTests
         Assert.That(await FailAsync(host, Call("/status", """{"status":503}""")), Is.EqualTo("token ***"));
         Assert.That(await FailAsync(host, Call("/garbage")), Is.EqualTo("the response is not valid HTTP"));
         Assert.That(await FailAsync(host, Call("/who") with { MaxResponseBytes = 10 }), Is.EqualTo("the response is larger than 10 bytes"));
-        Assert.That(host.Supervised[0].Error, Does.StartWith("the last call (/who) failed"));
+        Assert.That(host.ClusterPlugins[0].Error, Does.StartWith("the last call (/who) failed"));
 
         // More than the plugin's backlog, and more than the limit of connections.
         await Task.WhenAll(Enumerable.Range(0, 60).Select(_ => CallAsync(host, "/who")));
-        Assert.That(host.Supervised[0], Has.Property("Error").Empty.And.Property("Restarts").Zero);
+        Assert.That(host.ClusterPlugins[0], Has.Property("Error").Empty.And.Property("Restarts").Zero);
     }
 
     [Test]
@@ -239,7 +239,7 @@ public sealed class PluginHostTests
         await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Assert.That(Names(), Is.EqualTo("sink"), "after a demotion");
 
-        string Names() => string.Join(' ', host.Supervised.Select(report => report.Name));
+        string Names() => string.Join(' ', host.ClusterPlugins.Select(report => report.Name));
     }
 
     private PluginHost Start(Func<PluginHostOptions, PluginHostOptions>? change = null)
@@ -271,7 +271,7 @@ public sealed class PluginHostTests
     }
 
     private static Task<PluginReport> UntilAsync(PluginHost host, Func<PluginReport, bool> expected) =>
-        Eventually.Get("a state of the plugin", () => Task.FromResult(host.Supervised[0]), expected);
+        Eventually.Get("a state of the plugin", () => Task.FromResult(host.ClusterPlugins[0]), expected);
 
     /// <summary>Its timers fire, but no time passes.</summary>
     private sealed class StoppedClock : TimeProvider

@@ -130,7 +130,7 @@ public sealed class ClientSessionsTests
         }
         Assert.That(sessions.Begin(Envelope(2, ""), 6).Kind, Is.EqualTo(DedupKind.Forgotten));
         Assert.That(sessions.Begin(Envelope(3, ""), 7).Kind, Is.EqualTo(DedupKind.Repeated));
-        Assert.That(RecordSerializer.Serialize(sessions.ToImage()), Has.Length.LessThan(100));
+        Assert.That(RecordSerializer.Serialize(sessions.ToSnapshot()), Has.Length.LessThan(100));
     }
 
     private static CommandEnvelope Envelope(ulong sequence, string command, ulong client = 1) => new()

@@ -188,7 +188,7 @@ internal sealed class GroupMember(
         _stop.Dispose();
         _stop = new CancellationTokenSource();
         Machine = new RecordingMachine();
-        Node = RaftNode.Open(options, contextOf(Machine) with { IfNew = self });
+        Node = RaftNode.Open(options, contextOf(Machine) with { InitialMember = self });
         group.Network.Open(Id, message => Node.ReceiveAsync(message, PeerCodec.SizeOf(message), _stop.Token));
         _loop = Node.RunAsync(_stop.Token);
         IsRunning = true;

@@ -342,7 +342,7 @@ public sealed class AvailabilityGateTests
     }
 
     /// <summary>Reserves the volume for an operation, and returns the stop without applying it.</summary>
-    private HoldStop Stop(string volume)
+    private HoldStopResult Stop(string volume)
     {
         var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = volume, Reason = "held" };
         var draft = new VolumeDraft(State, Plane.Now);

@@ -76,6 +76,6 @@ internal sealed class CutoffTests
         var state = _shop.Cluster.State.In("");
         var sso = state.ServiceNamed("sso")!;
         var cutoffs = BrokenReferences.Of(state, [Change.Update(sso with { Spec = sso.Spec with { Mode = new() { Replicas = 0 } } })]);
-        Assert.That(CutoffWarnings.Of(new Caller("ann", [new Grant(AccessRole.Admin, granted)]), cutoffs).Single(), Does.StartWith(start));
+        Assert.That(BrokenReferenceWarnings.Of(new Caller("ann", [new Grant(AccessRole.Admin, granted)]), cutoffs).Single(), Does.StartWith(start));
     }
 }

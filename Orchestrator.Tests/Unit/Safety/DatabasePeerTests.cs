@@ -263,7 +263,7 @@ public sealed class DatabasePeerTests
     });
 
     /// <summary>Returns the stop without applying it.</summary>
-    private HoldStop Stop(string volume)
+    private HoldStopResult Stop(string volume)
     {
         var hold = new VolumeHold { Table = Table.BackupRuns, Operation = volume, Reason = "held" };
         var draft = new VolumeDraft(State, Plane.Now);

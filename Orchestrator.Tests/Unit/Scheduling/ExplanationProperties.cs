@@ -40,12 +40,12 @@ public sealed class ExplanationProperties
             return null;
         var decision = new Scheduler().Decide(state, cluster.Now, seed: 1);
         var explanation = new Explainer(state, cluster.Now).Explain(revision);
-        Assert.That(explanation.Fitting + explanation.Refusals.Sum(refusals => refusals.Nodes), Is.EqualTo(state.Nodes.Count));
-        Assert.That(explanation.Best, Has.Length.EqualTo(explanation.Fitting));
+        Assert.That(explanation.EligibleCount + explanation.Rejections.Sum(refusals => refusals.Nodes), Is.EqualTo(state.Nodes.Count));
+        Assert.That(explanation.Best, Has.Length.EqualTo(explanation.EligibleCount));
         var firstTask = state.UnplacedTasks.MinBy(task => task.Slot)!;
-        foreach (var verdict in explanation.Best.Concat<NodeVerdict>(explanation.Refusals.SelectMany(refusals => refusals.Shown)))
+        foreach (var verdict in explanation.Best.Concat<NodeVerdict>(explanation.Rejections.SelectMany(refusals => refusals.Shown)))
             Assert.That(new Explainer(state, cluster.Now).VerdictOf(revision, verdict.Node).GetType(), Is.EqualTo(verdict.GetType()));
-        foreach (var refusing in explanation.Refusals.SelectMany(refusals => refusals.Shown))
+        foreach (var refusing in explanation.Rejections.SelectMany(refusals => refusals.Shown))
             Assert.That(refusing.Detail.Length * refusing.Remedy.Length, Is.Not.Zero);
         if (decision.Placed.FirstOrDefault(placed => placed.Task.Id == firstTask.Id) is { } first)
         {
@@ -54,10 +54,10 @@ public sealed class ExplanationProperties
             Assert.That(explanation.Reason, Is.Empty);
             return first;
         }
-        Assert.That(explanation.Fitting, Is.Zero);
+        Assert.That(explanation.EligibleCount, Is.Zero);
         Assert.That(decision.Refused.Single(refused => refused.Task.Id == firstTask.Id).Reason, Is.EqualTo(explanation.Reason));
         Assert.That(explanation.Reason, Does.StartWith(
-            $"no suitable node ({string.Join("; ", explanation.Refusals.Select(refusals => refusals.Summary))}); retried when "));
+            $"no suitable node ({string.Join("; ", explanation.Rejections.Select(refusals => refusals.Summary))}); retried when "));
         return null;
     }
 

@@ -75,7 +75,7 @@ public sealed class HotNodeTests
         var typical = _plane.Usage.Typical;
         Sample(0.1);
         var explainer = new Explainer(_plane.State, _plane.Now, _plane.Usage with { Typical = typical });
-        var verdict = (FittingNode)explainer.VerdictOf(_plane.State.Revision(service, 1)!, _plane.State.Node(new("b"))!);
+        var verdict = (EligibleNode)explainer.VerdictOf(_plane.State.Revision(service, 1)!, _plane.State.Node(new("b"))!);
         Assert.That(verdict.Score.Load!.CpuPercent, Is.EqualTo(percent).Within(0.01));
     }
 

@@ -167,7 +167,7 @@ public sealed class PodSchedulingTests
         _plane.Settle();
         Assert.That(new SessionFiles([]).Next(_plane.State, new NodeId("one")).Single().Put.Single().Id, Is.EqualTo(secret.Id));
         Assert.That(AssignmentOf().RegistryAuth, Is.EqualTo(header));
-        Assert.That(ImageCatalog.Needed(_plane.State), Does.Contain(Log.Container.Image));
+        Assert.That(ImageCatalog.NeededImages(_plane.State), Does.Contain(Log.Container.Image));
     }
 
     [Test]
@@ -175,7 +175,7 @@ public sealed class PodSchedulingTests
     {
         var template = new TaskTemplate { Container = new() { Image = "app", Mounts = [Data] }, Resources = Reserving(1) };
         bool Read() => template.HasMounts() && !template.UsesFiles() && template.AllMounts().Length == 1
-            && template.AllSecrets().IsEmpty && template.TotalReservations() is not null && PodFeatures.FirstOf(template) is null;
+            && template.AllSecrets().IsEmpty && template.TotalReservations() is not null && PodFeatures.FirstUsedBy(template) is null;
         Assert.That(Read(), Is.True);
         var before = GC.GetAllocatedBytesForCurrentThread();
         _ = Read();

@@ -20,7 +20,7 @@ public sealed class PreemptionProperties
             {
                 Assert.That(plan.Victims, Has.All.Matches<ServiceTask>(victim => victim!.NodeId == plan.Node.Id
                     && victim.Status.State.HoldsResources() && LevelOf(state, victim) < LevelOf(state, plan.For)));
-                Assert.That(Priority.Of(state, plan.For).MayEvict);
+                Assert.That(Priority.Of(state, plan.For).MayPreempt);
                 Assert.That(plan.Victims.Select(victim => victim.Id), Has.None.Matches<TaskId>(id => gone.Contains(id)), "told twice to go");
                 gone.UnionWith(plan.Victims.Select(victim => victim.Id));
             }
@@ -37,7 +37,7 @@ public sealed class PreemptionProperties
         {
             cluster.Plane.Converge();
             var state = cluster.Plane.State;
-            foreach (var waiting in state.UnplacedTasks.Where(task => Priority.Of(state, task).MayEvict))
+            foreach (var waiting in state.UnplacedTasks.Where(task => Priority.Of(state, task).MayPreempt))
                 Assert.That(state.Nodes.Values.Where(node => GeneratedCluster.Fits(
                     state, waiting, node, other => CanEvict(state, other, waiting))), Is.Empty, waiting.Status.Error);
         }

@@ -130,7 +130,7 @@ public sealed class StackHistoryTests
             await _cluster.Host.ApplyAsync([.. Revisions.Delete(State, [.. old])]);
         }
         Assert.That(State.Secrets.Values.Select(secret => (int)secret.Number), Is.EquivalentTo(Enumerable.Range(3, 10)));
-        Assert.That(ImageCatalog.Needed(State), Does.Contain("only:3").And.Not.Contain("only:2"));
+        Assert.That(ImageCatalog.NeededImages(State), Does.Contain("only:3").And.Not.Contain("only:2"));
         Assert.That(await _cluster.RefusedAsync(ExitCode.NotFound, $"{Rollback} --to 2"), Does.Contain("no stored revision 2"));
         await _cluster.OkAsync($"{Rollback} --to 3");
         AssertVersion(3);

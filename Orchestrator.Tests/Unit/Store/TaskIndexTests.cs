@@ -52,7 +52,7 @@ public sealed class TaskIndexTests
         Assert.That(state.FailuresOf(id).Values, Is.EqualTo(
             tasks.Where(task => task.NodeId is not null && task.Status.State is TaskState.Failed or TaskState.Rejected)));
         Assert.That(
-            state.PlacedOf(id).GroupBy(placed => placed.Key).Select(node => (node.Key, node.Sum(placed => placed.Value))),
+            state.TaskCountsByNode(id).GroupBy(placed => placed.Key).Select(node => (node.Key, node.Sum(placed => placed.Value))),
             Is.EquivalentTo(tasks.Where(Holds).GroupBy(task => task.NodeId!.Value.Value).Select(node => (node.Key, node.Count()))));
     }
 

@@ -68,6 +68,6 @@ internal sealed class FenceTests
     {
         _lease.OnRenewalSent(number);
         Assert.That(_lease.Acknowledge(number));
-        _fence.Release();
+        _fence.StartHeldTasks();
     }
 }

@@ -35,9 +35,9 @@ internal sealed class LockedFenceTests
         runtime.Exit(Assignments.Id(3), 0);
 
         var fence = new LockedFence(_directory, () => now, TimeProvider.System, NullLogger.Instance);
-        Assert.That((fence.HasTasks, fence.IsDue), Is.EqualTo((true, false)));
+        Assert.That((fence.HasTasks, fence.IsLeaseExpired), Is.EqualTo((true, false)));
         now = now with { Time = now.Time + ExclusiveServices.Lease };
-        Assert.That(fence.IsDue);
+        Assert.That(fence.IsLeaseExpired);
         runtime.Before = static (_, _) => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is down");
         Assert.That(await fence.TryStopAsync(runtime, CancellationToken.None), Is.False);
         runtime.Before = static (_, _) => Task.CompletedTask;

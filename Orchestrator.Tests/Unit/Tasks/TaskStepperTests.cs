@@ -383,7 +383,7 @@ internal sealed class TaskStepperTests
     [Test]
     public void A_leftover_container_is_stopped_and_removed()
     {
-        var view = new TaskAndContainer(TaskRecord.Leftover(Assignments.Id(9), "c9"), InspectResult.Unknown);
+        var view = new TaskAndContainer(TaskRecord.ForOrphanedContainer(Assignments.Id(9), "c9"), InspectResult.Unknown);
 
         Assert.That(
             TaskStepper.Next(view.Task, view.Seen, DateTimeOffset.UnixEpoch),

@@ -130,7 +130,7 @@ internal sealed class TaskStory
         _trace.Add(call is Step.Stop stop ? $"stop({stop.Grace.TotalSeconds:0})" : name);
         View = TaskProgress.Begin(View, call);
         if (Failures.TryGetValue(name, out var failures) && failures.TryDequeue(out var failure))
-            Apply(TaskProgress.Fail(View, call, failure, new Moment(Now, 0)));
+            Apply(TaskProgress.ApplyFailure(View, call, failure, new Moment(Now, 0)));
         else
             Succeed(call);
     }
@@ -146,7 +146,7 @@ internal sealed class TaskStory
             Step.Remove => null,
             _ => Container,
         };
-        Apply(TaskProgress.Succeed(View, call, call switch
+        Apply(TaskProgress.ApplySuccess(View, call, call switch
         {
             ScanPorts => Container! with { Listening = OpenPorts },
             Step.Probe => Listens ? Container : null,

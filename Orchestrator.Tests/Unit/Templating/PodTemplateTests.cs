@@ -27,7 +27,7 @@ internal sealed class PodTemplateTests
         [
             container with { Env = [$"A={text}"] }, container with { Hostname = text }, container with { Mounts = [Volume(text)] },
         ];
-        Assert.That(places.Select(one => PodFeatures.FirstOf(new TaskTemplate { Container = one }) is not null), Is.All.EqualTo(isNew));
+        Assert.That(places.Select(one => PodFeatures.FirstUsedBy(new TaskTemplate { Container = one }) is not null), Is.All.EqualTo(isNew));
     }
 
     [Test]

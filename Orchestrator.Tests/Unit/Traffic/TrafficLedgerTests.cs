@@ -18,7 +18,7 @@ public sealed class TrafficLedgerTests
     [Test]
     public void Totals_continue_when_a_proxy_is_replaced_drains_and_exits()
     {
-        var ledger = new TrafficAccumulator(firstIsBaseline: false);
+        var ledger = new TrafficAccumulator(firstReadingIsBaseline: false);
         ProxyReport[][] readings =
             [[Report("a", 100)], [Report("a", 110), Report("b", 5)], [Report("b", 20)], [], [Report("c", 1)]];
         var totals = readings.Select((reports, second) => Add(ledger, second, reports)).ToArray();
@@ -29,7 +29,7 @@ public sealed class TrafficLedgerTests
     [Test]
     public void A_proxy_that_misses_a_reading_is_not_counted_twice()
     {
-        var ledger = new TrafficAccumulator(firstIsBaseline: false);
+        var ledger = new TrafficAccumulator(firstReadingIsBaseline: false);
         Add(ledger, 0, Report("a", 100));
         Add(ledger, 1);
         Assert.That(Add(ledger, 2, Report("a", 101)), Is.EqualTo(101));
@@ -38,7 +38,7 @@ public sealed class TrafficLedgerTests
     [Test]
     public void After_a_restart_of_the_daemon_the_totals_start_at_zero()
     {
-        var ledger = new TrafficAccumulator(firstIsBaseline: true);
+        var ledger = new TrafficAccumulator(firstReadingIsBaseline: true);
         Assert.That(Add(ledger, 0, Report("a", 5000)), Is.Zero);
         Assert.That(Add(ledger, 15, Report("a", 5007), Report("b", 2)), Is.EqualTo(9));
     }
@@ -46,7 +46,7 @@ public sealed class TrafficLedgerTests
     [Test]
     public void The_window_has_only_recent_readings()
     {
-        var ledger = new TrafficAccumulator(firstIsBaseline: false);
+        var ledger = new TrafficAccumulator(firstReadingIsBaseline: false);
         for (var second = 0; second <= 100; second++)
             Add(ledger, second, Report("a", 1000 + (second * 10)));
         Assert.That((ledger.Window.TotalSeconds, ledger.Recent().Single().Total()), Is.EqualTo((30, 300)));
@@ -59,7 +59,7 @@ public sealed class TrafficLedgerTests
     [Test]
     public void Series_have_names_and_end_some_time_after_their_service()
     {
-        var ledger = new TrafficAccumulator(firstIsBaseline: false);
+        var ledger = new TrafficAccumulator(firstReadingIsBaseline: false);
         var report = new ProxyReport
         {
             Requests = [Row("gateway", 1), Row("id-a", 2), Row("id-b", 3), Row("unknown", 4), Row("id-gone", 5)],
@@ -78,7 +78,7 @@ public sealed class TrafficLedgerTests
     [Test]
     public void Totals_never_fall_and_never_exceed_what_was_served([Range(1, 20)] int seed)
     {
-        var (random, ledger) = (new Random(seed), new TrafficAccumulator(firstIsBaseline: false));
+        var (random, ledger) = (new Random(seed), new TrafficAccumulator(firstReadingIsBaseline: false));
         var (proxies, served, last) = (new Dictionary<string, long>(), 0L, 0L);
         for (var step = 0; step < 200; step++)
         {

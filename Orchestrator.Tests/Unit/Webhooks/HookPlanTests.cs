@@ -14,7 +14,7 @@ public sealed class HookPlanTests
     private readonly List<string> sent = [];
     private EventLog log = EventLog.Empty;
     private HookProgress progress = new();
-    private HookProbing probing;
+    private ProbeState probing;
     private DateTimeOffset? wakeAt;
     private DateTimeOffset now;
 
@@ -130,7 +130,7 @@ public sealed class HookPlanTests
         for (Run(); now - Start < TimeSpan.FromSeconds(360); Run())
             now = wakeAt!.Value;
         Assert.That(requests.Distinct(), Is.EqualTo(new[] { 0, 90, 180, 270, 360 }));
-        probing = HookProbing.Resuming(progress);
+        probing = ProbeState.Resuming(progress);
         Assert.That(Run(), Is.Empty, "nor by a new leader");
     }
 
@@ -343,7 +343,7 @@ public sealed class HookPlanTests
                 return string.Join(' ', sent);
             var place = send.Event.Cursor.ToString();
             var response = answer(place);
-            if (send.Reason != HookReason.Probe || response.IsAccepted)
+            if (send.Reason != DeliveryReason.Probe || response.IsAccepted)
                 sent.Add(place);
             probing = probing.AfterAttempt(send, response, now);
             progress = plan.AfterAttempt(progress, send, response, now, random: 0);

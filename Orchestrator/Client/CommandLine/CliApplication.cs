@@ -11,24 +11,24 @@ public static class CliApplication
     private static readonly TimeSpan GraceAfterInterrupt = TimeSpan.FromSeconds(2);
 
     /// <summary>Runs in the real process.</summary>
-    /// <param name="hostCommands">added by the executable, such as <c>daemon</c>; not enumerated unless needed</param>
+    /// <param name="executableCommands">added by the executable, such as <c>daemon</c>; not enumerated unless needed</param>
     /// <returns>one of <see cref="ExitCode"/>, or the exit code of a command that the executable added</returns>
     public static async Task<int> RunAsync(
-        string[] args, IEnumerable<Command> hostCommands, Func<Task<IReadOnlyList<FindingDto>>> checkHost,
+        string[] args, IEnumerable<Command> executableCommands, Func<Task<IReadOnlyList<FindingDto>>> checkHost,
         CancellationToken ct)
     {
         var context = CliContext.OfProcess() with { CheckHost = checkHost };
-        var exitCode = await RunAsync(args, hostCommands, context, ct);
+        var exitCode = await RunAsync(args, executableCommands, context, ct);
         await context.Out.FlushAsync(CancellationToken.None);
         return exitCode;
     }
 
     public static async Task<int> RunAsync(
-        string[] args, IEnumerable<Command> hostCommands, CliContext context, CancellationToken ct)
+        string[] args, IEnumerable<Command> executableCommands, CliContext context, CancellationToken ct)
     {
         try
         {
-            return await DispatchAsync(args, context with { HostCommands = hostCommands }, ct);
+            return await DispatchAsync(args, context with { HostCommands = executableCommands }, ct);
         }
         catch (CliException e)
         {
@@ -56,7 +56,7 @@ public static class CliApplication
             return RunAsync(build(), found, options, context, ct);
         if (found.Depth == 0 && found.Args.Count > 0
             && context.HostCommands.FirstOrDefault(host => host.Name == found.Args[0]) is { } command)
-            return RunHostCommandAsync(command, found.Args.Skip(1).ToList(), options.Help, context, ct);
+            return RunExecutableCommandAsync(command, found.Args.Skip(1).ToList(), options.Help, context, ct);
         return Task.FromResult(CommandFinder.ShowGroup(found, context));
     }
 
@@ -122,7 +122,7 @@ public static class CliApplication
         }
     }
 
-    private static Task<int> RunHostCommandAsync(
+    private static Task<int> RunExecutableCommandAsync(
         Command command, List<string> words, bool help, CliContext context, CancellationToken ct)
     {
         var path = command.Name;

@@ -140,18 +140,18 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     {
         if (Variable(CaVariable) is { } path)
         {
-            Use(CaVariable, settings.CaCertificate is not null, "a CA certificate");
+            AddSource(CaVariable, settings.CaCertificate is not null, "a CA certificate");
             settings = settings with { CaCertificate = CredentialFile.ReadText(context, path, CaVariable) };
         }
         if (VariableToken() is { } token)
         {
-            Use(Variable(TokenVariable) is null ? TokenFileVariable : TokenVariable, settings.HasCredential,
+            AddSource(Variable(TokenVariable) is null ? TokenFileVariable : TokenVariable, settings.HasCredential,
                 "a credential");
             settings = settings with { Token = token };
         }
         return settings;
 
-        void Use(string variable, bool isTaken, string what) => sources.Add(isTaken
+        void AddSource(string variable, bool isSetInContext, string what) => sources.Add(isSetInContext
             ? throw CliException.Usage($"{variable} is set, but context {name} has {what}", null, $"Unset {variable}.")
             : variable);
     }

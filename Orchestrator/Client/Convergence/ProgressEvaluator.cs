@@ -35,8 +35,8 @@ internal static class ProgressEvaluator
         return new ServiceProgress(bars, slots.Count(tasks => IsDone(service, tasks)), total)
         {
             Failed = slots.Count(tasks => HasEnded(service, tasks[0]) && !IsDone(service, tasks)),
-            Stopping = service.Tasks.Count(task => !IsDesired(task) && IsActive(service, task))
-                + service.Outdated.Count(task => IsActive(service, task)),
+            Stopping = service.Tasks.Count(task => !IsDesired(task) && IsUnfinishedOnLiveNode(service, task))
+                + service.Outdated.Count(task => IsUnfinishedOnLiveNode(service, task)),
         };
 
         bool OccupiesSlot(ObservedTask first) =>
@@ -58,7 +58,7 @@ internal static class ProgressEvaluator
         var extra = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
         return slots >= service.Desired
             && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + extra
-            && tasks.TrueForAll(task => IsDesired(task) ? Rank(task.State) >= Running : !IsActive(service, task));
+            && tasks.TrueForAll(task => IsDesired(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task));
     }
 
     /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
@@ -75,7 +75,7 @@ internal static class ProgressEvaluator
     /// <summary>The task should run or complete, rather than shut down.</summary>
     private static bool IsDesired(ObservedTask task) => IsAtMost(task.DesiredState, Complete);
 
-    private static bool IsActive(Observation service, ObservedTask task) =>
+    private static bool IsUnfinishedOnLiveNode(Observation service, ObservedTask task) =>
         service.Nodes.ContainsKey(task.NodeId) && IsAtMost(task.State, Running);
 
     private static bool IsAtMost(string state, int maxRank) => Rank(state) is var rank and >= 0 && rank <= maxRank;

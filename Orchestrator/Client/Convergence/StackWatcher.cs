@@ -11,13 +11,13 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     private IReadOnlyList<ObservedService> _last = [];
-    private DeploymentStatusDto? _status;
+    private DeploymentStatusDto? _leaderStatus;
 
     /// <summary>The stack revision that the leader deploys and judges; null if this client judges instead.</summary>
     public ulong? Revision { get; init; }
 
     /// <summary>The wait has ended, but the deployment continues after the promotion of its canaries.</summary>
-    public bool AwaitsPromotion => _status?.State == DeploymentStatusDto.Paused;
+    public bool AwaitsPromotion => _leaderStatus?.State == DeploymentStatusDto.Paused;
 
     /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
     public bool IsDeployment { get; init; }
@@ -54,24 +54,24 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         async Task<bool> PollAsync(CancellationToken token)
         {
             // Read the status first, so that the services read afterwards explain its outcome.
-            _status = Revision is { } number ? await ReadStatusAsync(number, token) : null;
+            _leaderStatus = Revision is { } number ? await ReadStatusAsync(number, token) : null;
             var seen = (await observer.ReadAllAsync(label, token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
             var removedName = trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name));
-            if (_status?.State == DeploymentStatusDto.Superseded)
+            if (_leaderStatus?.State == DeploymentStatusDto.Superseded)
                 throw Superseded(removedName);
-            if (_status is null && removedName is not null)
+            if (_leaderStatus is null && removedName is not null)
                 throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
             _last = [.. trackers.Where(pair => seen.ContainsKey(pair.Key))
                 .Select(pair => Evaluate(seen[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
-            if (_status is null)
+            if (_leaderStatus is null)
                 return _last.Any(service => service.HasFailed) ? throw Failed() : _last.All(item => item.IsConverged);
-            if (_status.State == DeploymentStatusDto.Failed)
+            if (_leaderStatus.State == DeploymentStatusDto.Failed)
                 throw Failed();
-            ServiceUpdateCalls.Warn(run, _status.Warnings);
-            return _status.State != DeploymentStatusDto.Running;
+            ServiceUpdateCalls.Warn(run, _leaderStatus.Warnings);
+            return _leaderStatus.State != DeploymentStatusDto.Running;
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
 
     private CliException Superseded(string? removed) => new(
         removed is null ? ExitCode.NotConverged : ExitCode.NotFound,
-        $"revision {Revision} of stack {stack} was superseded by {_status!.Message}",
+        $"revision {Revision} of stack {stack} was superseded by {_leaderStatus!.Message}",
         removed is null ? null : $"service {removed} was removed during the deployment",
         $"Nothing further is pruned. See: swarmnet stack history {stack}");
 
@@ -97,7 +97,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         var progress = ProgressEvaluator.Evaluate(seen);
         var verdict = tracker.Evaluate(seen, progress, run.Now);
-        if (_status?.State == DeploymentStatusDto.Succeeded && verdict.Kind != VerdictKind.Converged)
+        if (_leaderStatus?.State == DeploymentStatusDto.Succeeded && verdict.Kind != VerdictKind.Converged)
             verdict = new Verdict(VerdictKind.Converged);
         return new ObservedService(seen, progress, verdict);
     }
@@ -113,7 +113,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
         if (failed.Length == 0)
             return new CliException(
-                ExitCode.NotConverged, SanitizedText.Of(_status!.Message ?? ""), null,
+                ExitCode.NotConverged, SanitizedText.Of(_leaderStatus!.Message ?? ""), null,
                 $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
         foreach (var failure in failed[..^1])
             run.Hints.Apply(failure).WriteTo(run.Error);
@@ -135,7 +135,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             if (ConvergenceWatcher.Reasons(progress) is { } reasons)
                 details.AddRange(reasons.Split('\n').Select(reason => $"  {reason}"));
         }
-        if (_status?.Message is { } message)
+        if (_leaderStatus?.Message is { } message)
             details.Add(SanitizedText.Of(message));
         return new CliException(
             ExitCode.NotConverged, $"stack {stack} has not converged within {time}{count}", string.Join('\n', details),

@@ -48,7 +48,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     {
         while (_start < text.Length)
         {
-            var body = _start + LeadingTrivia().Match(text, _start).Length;
+            var body = _start + LeadingCommentsAndSeparators().Match(text, _start).Length;
             var end = text.AsSpan(body) is ['{', not '{', ..] ? EndOfFlow(body) : EndOfBlock(body);
             var part = text[_start..end];
             if (AttachedSeparator().Match(part) is { Success: true } dashes)
@@ -79,8 +79,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     /// <summary>An object ends at a separator, or where a complete second one repeats its top-level keys.</summary>
     private int EndOfBlock(int body)
     {
-        var keys = new HashSet<string>(StringComparer.Ordinal) { FirstKey().Match(text, body).Value };
-        for (var next = Boundary().Match(text, Math.Min(body + 1, text.Length)); next.Success; next = next.NextMatch())
+        var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, body).Value };
+        for (var next = PossibleObjectStart().Match(text, Math.Min(body + 1, text.Length)); next.Success; next = next.NextMatch())
         {
             if (next.Value == "---")
                 return next.Index;
@@ -100,8 +100,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     /// <summary>The next three top-level keys are distinct and include <c>apiVersion</c>.</summary>
     private bool StartsObject(int offset)
     {
-        var keys = new HashSet<string>(StringComparer.Ordinal) { FirstKey().Match(text, offset).Value };
-        var next = Boundary().Match(text, offset + 1);
+        var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, offset).Value };
+        var next = PossibleObjectStart().Match(text, offset + 1);
         while (next.Success && next.Value is not ("---" or "{") && keys.Count < 3 && keys.Add(next.Value))
             next = next.NextMatch();
         return keys.Count == 3 && keys.Contains("apiVersion");
@@ -117,10 +117,10 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private SourceLocation LocationOf(int offset) => new(file, _line + text.AsSpan(_start..offset).Count('\n'));
 
     [GeneratedRegex(@"\G(?>\s+|#.*|---(?=\s))*")]
-    private static partial Regex LeadingTrivia();
+    private static partial Regex LeadingCommentsAndSeparators();
 
     [GeneratedRegex(@"\G\w*")]
-    private static partial Regex FirstKey();
+    private static partial Regex KeyAtOffset();
 
     [GeneratedRegex("""[{}]|"(?>[^"\\\n]+|\\.)*"?|(?<=[\s\[{,])'[^'\n]*'?|(?<=\s)#.*""")]
     private static partial Regex BraceOrLiteral();
@@ -137,7 +137,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         | kind(?<![ ].{4})(?=:[ ].{1,99}\n(?>[ ]*(?:\#.*)?\n){0,9}(?:apiVersion|metadata):)
         | ^\{(?!\{) | \{(?<![ \[,:].|[ ]["'].)(?=\s{0,16}"(?:apiVersion|kind)")
         """, RegexOptions.Multiline | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex Boundary();
+    private static partial Regex PossibleObjectStart();
 
     /// <summary>Three dashes after the last value, after a separator, or after the five that end a PEM block.</summary>
     [GeneratedRegex(@"---(?=\n(?>\n|#.*)*\z)(?<=(?:[^-\s](?:-{5})?|(?:\A|\n)---)---)(?<!\n *#.*)")]

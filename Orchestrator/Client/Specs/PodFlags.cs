@@ -87,7 +87,7 @@ internal static class PodFlags
                 if (added.Exists(item => item.Container.Name == fields.Name))
                     throw CliException.Usage($"two containers have the name {fields.Name}");
                 added.Add((await fields.BuildAsync(run, kind, ct), fields.Before));
-                Put(all, added[^1].Container);
+                AddOrReplace(all, added[^1].Container);
             }
         foreach (var (container, before) in added.Where(item => item.Before is not null))
         {
@@ -115,7 +115,7 @@ internal static class PodFlags
     }
 
     /// <summary>A replacement keeps its position. A new init container follows the last one.</summary>
-    private static void Put(List<PodContainerDto> all, PodContainerDto container)
+    private static void AddOrReplace(List<PodContainerDto> all, PodContainerDto container)
     {
         var index = all.FindIndex(item => item.Name == container.Name);
         if (index >= 0)

@@ -22,10 +22,10 @@ public static class HostNeeds
     public const string Namespace = "host-namespace";
     public const string ProcessRuntime = "process-runtime";
 
-    private const string Privileged = "privileged";
-    private const string Capability = "capability";
-    private const string Device = "device";
-    private const string HostPort = "host-port";
+    private const string PrivilegedKind = "privileged";
+    private const string CapabilityKind = "capability";
+    private const string DeviceKind = "device";
+    private const string HostPortKind = "host-port";
     private const uint LastSystemPort = 1023;
     private const uint Http = 80;
     private const uint Https = 443;
@@ -68,7 +68,7 @@ public static class HostNeeds
     private static IEnumerable<HostNeed> OfContainer(ServiceSpec spec) =>
     [
         .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostNeed>(),
-        .. OfProcess(spec.Template.Container),
+        .. OfKernelSettings(spec.Template.Container),
         .. OfProfiles(spec.Template.Container.Profiles),
         .. OfOptions(spec),
     ];
@@ -85,19 +85,19 @@ public static class HostNeeds
         _ => null,
     };
 
-    private static IEnumerable<HostNeed> OfProcess(ContainerSpec container)
+    private static IEnumerable<HostNeed> OfKernelSettings(ContainerSpec container)
     {
         foreach (var name in container.CapabilityAdd)
             if (!DefaultCapabilities.Contains(
                 name.StartsWith("CAP_", StringComparison.OrdinalIgnoreCase) ? name["CAP_".Length..] : name))
-                yield return new(Capability, $"the added capability {name}");
+                yield return new(CapabilityKind, $"the added capability {name}");
         if (container.OomScoreAdj < 0)
-            yield return new(Capability, "a negative OomScoreAdj");
+            yield return new(CapabilityKind, "a negative OomScoreAdj");
         foreach (var limit in container.Ulimits)
             if (limit.Hard != 0 && limit.Name.ToUpperInvariant() is "RTPRIO" or "NICE")
-                yield return new(Capability, $"the ulimit {limit.Name}");
+                yield return new(CapabilityKind, $"the ulimit {limit.Name}");
         foreach (var name in container.Sysctls.Keys.Where(name => !IsNamespaced(name)))
-            yield return new(Privileged, $"the sysctl {name}");
+            yield return new(PrivilegedKind, $"the sysctl {name}");
     }
 
     private static bool IsNamespaced(string sysctl) =>
@@ -107,25 +107,25 @@ public static class HostNeeds
     private static IEnumerable<HostNeed> OfProfiles(SecurityProfiles? profiles)
     {
         if (profiles?.Seccomp is SeccompMode.Unconfined)
-            yield return new(Privileged, "seccomp=unconfined");
+            yield return new(PrivilegedKind, "seccomp=unconfined");
         if (profiles?.Seccomp is SeccompMode.Custom)
-            yield return new(Privileged, "a custom seccomp profile");
+            yield return new(PrivilegedKind, "a custom seccomp profile");
         if (profiles?.AppArmor is AppArmorMode.Disabled)
-            yield return new(Privileged, "apparmor=unconfined");
+            yield return new(PrivilegedKind, "apparmor=unconfined");
         if (profiles?.SeLinux is not null)
-            yield return new(Privileged, "SELinux options");
+            yield return new(PrivilegedKind, "SELinux options");
     }
 
     private static IEnumerable<HostNeed> OfOptions(ServiceSpec spec)
     {
         if (ServiceOptions.Privileged.Of(spec))
-            yield return new(Privileged, "privileged containers");
+            yield return new(PrivilegedKind, "privileged containers");
         if (ServiceOptions.AppArmorProfile.Of(spec) is { Length: > 0 } profile)
-            yield return new(Privileged, $"the AppArmor profile {profile}");
+            yield return new(PrivilegedKind, $"the AppArmor profile {profile}");
         if (ServiceOptions.HostPid.Of(spec))
             yield return new(Namespace, "the host's PID namespace");
         foreach (var device in ServiceOptions.Devices.Of(spec))
-            yield return new(Device, $"the device {device.Source}");
+            yield return new(DeviceKind, $"the device {device.Source}");
     }
 
     private static HostNeed? OfAttachment(NetworkAttachment attachment, StateSnapshot state)
@@ -154,9 +154,9 @@ public static class HostNeeds
             var offers = state.Nodes.Values.SelectMany(node => node.Description.Resources.Generic)
                 .Where(offered => offered.Kind == requested.Kind).ToList();
             if (offers.Count == 0)
-                yield return new(Device, $"the generic resource {requested.Kind}, which no node offers yet");
+                yield return new(DeviceKind, $"the generic resource {requested.Kind}, which no node offers yet");
             else if (offers.Exists(offered => DevicePath.IsValid(offered.Unit)))
-                yield return new(Device, $"the devices of the generic resource {requested.Kind}");
+                yield return new(DeviceKind, $"the devices of the generic resource {requested.Kind}");
         }
     }
 
@@ -177,12 +177,12 @@ public static class HostNeeds
         var port = ClusterPorts(state).Append((uint)(apiPort ?? 0))
             .FirstOrDefault(number => gateway.Uses(PortProtocol.Tcp, number));
         if (port > 0)
-            yield return new(HostPort, $"a domain, which takes port {port} from the cluster's own listener");
+            yield return new(HostPortKind, $"a domain, which takes port {port} from the cluster's own listener");
         foreach (var address in state.Access?.Addresses ?? [])
         {
             var host = DomainName.Parse(address.Split(':')[0]);
             if (host is not null && GatewayOptions.RoutesOf(spec).Any(route => DomainName.Covers(route.Host, host)))
-                yield return new(HostPort, $"a domain that matches the API's address {host}");
+                yield return new(HostPortKind, $"a domain that matches the API's address {host}");
         }
     }
 
@@ -193,7 +193,7 @@ public static class HostNeeds
             return null;
         var isWeb = first == last && first is Http or Https;
         return (first <= LastSystemPort && !isWeb) || reserved.Any(taken => taken >= first && taken <= last)
-            ? new(HostPort, first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
+            ? new(HostPortKind, first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
             : null;
     }
 

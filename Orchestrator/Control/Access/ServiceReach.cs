@@ -60,8 +60,8 @@ public static class ServiceReach
     public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
     {
         // Claims is an index from a source's name or ID to the services and revisions that refer to it.
-        var candidates = state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Spec.Name))
-            .Concat(state.Claims.StartingWith(Claim.OnSource(service.Namespace, service.Key)))
+        var candidates = state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Spec.Name))
+            .Concat(state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Key)))
             .Select(claim => state.Revisions.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value));
         foreach (var id in candidates.Distinct())
             if (state.Service(id) is { } other && SourceNames(state, other).Any(name =>

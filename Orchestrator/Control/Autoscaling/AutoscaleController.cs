@@ -96,7 +96,7 @@ public sealed class AutoscaleController : IController
         var readings = ServiceReadings.Of(state, service, context.Usage, query, now);
         var decision = tracked.Scaler.Decide(new(now, current, readings)
         {
-            Floor = policy.Predicts ? ForecastMinimum(context, service) : 0,
+            ForecastMinimum = policy.Predicts ? ForecastMinimum(context, service) : 0,
             IsUpdating = service.UpdateStatus is { IsInProgress: true },
             Traffic = policy.Min > 0 ? TrafficDemand.None : tracked.Idle.Next(state, service, context.Usage, now),
         });

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Autoscaling;
 public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArray<MetricReading> Readings)
 {
     /// <summary>The minimum replicas that a load forecast (predictive scaling) requires now; 0 without one.</summary>
-    public int Floor { get; init; }
+    public int ForecastMinimum { get; init; }
 
     /// <summary>Tasks are being replaced, which holds back scaling down.</summary>
     public bool IsUpdating { get; init; }
@@ -39,27 +39,27 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private static readonly TimeSpan LongGap = TimeSpan.FromSeconds(15);
 
     /// <summary>The highest recommendation in the scale-down stabilization window.</summary>
-    private readonly SlidingMaximum _highest = new(policy.Down.Window);
+    private readonly SlidingMaximum _highestRecommendation = new(policy.Down.Window);
 
     /// <summary>The lowest recommendation in the scale-up window, stored as negated counts.</summary>
-    private readonly SlidingMaximum _lowest = new(policy.Up.Window);
+    private readonly SlidingMaximum _negatedLowestRecommendation = new(policy.Up.Window);
 
-    private readonly ScalingRates _rates = new(policy);
+    private readonly ScalingRates _rateLimits = new(policy);
     private ScalingInput? _last;
 
     /// <summary>Null while there is data. MinValue, at the start and at zero replicas, counts as a long gap.</summary>
-    private DateTimeOffset? _missingSince = DateTimeOffset.MinValue;
+    private DateTimeOffset? _dataMissingSince = DateTimeOffset.MinValue;
 
     /// <summary>Counts a change from before this instance existed against the rates. Call it oldest first.</summary>
-    public void Replay(ScalingDecision decision) => _rates.Add(decision.At, decision.To - decision.From);
+    public void Replay(ScalingDecision decision) => _rateLimits.Add(decision.At, decision.To - decision.From);
 
     /// <summary>Time must not go back. The caller may ignore the result: only changes in the input count.</summary>
     public ScalingDecision Decide(ScalingInput input)
     {
         if (_last is not null)
-            _rates.Add(_last.Now, input.Current - _last.Current);
+            _rateLimits.Add(_last.Now, input.Current - _last.Current);
         else if (policy.Up.Window > TimeSpan.Zero)
-            _lowest.Add(input.Now, -input.Current); // a new instance waits a whole window before it scales up
+            _negatedLowestRecommendation.Add(input.Now, -input.Current); // a new instance waits a whole window before it scales up
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
         if (decision.To > policy.Max)
@@ -69,16 +69,16 @@ public sealed class Autoscaler(AutoscalePolicy policy)
 
     private ScalingDecision FromZero(ScalingInput input)
     {
-        _missingSince = DateTimeOffset.MinValue;
+        _dataMissingSince = DateTimeOffset.MinValue;
         var (cause, desired) = input switch
         {
-            { Floor: > 0 } => (ScalingCause.Forecast, input.Floor),
+            { ForecastMinimum: > 0 } => (ScalingCause.Forecast, input.ForecastMinimum),
             { Traffic: TrafficDemand.Wanted } => (ScalingCause.Request, 1),
             _ => (ScalingCause.Idle, 0),
         };
         var (allowed, limit) = policy.Up.Select == RateSelection.Disabled
             ? (0, ScalingLimit.Disabled)
-            : (_rates.Limit(input.Now, 0, desired), ScalingLimit.Rate);
+            : (_rateLimits.Limit(input.Now, 0, desired), ScalingLimit.Rate);
         // The first task is never held back, because requests wait for it.
         var to = Math.Min(desired, Math.Max(allowed, 1));
         return new()
@@ -96,12 +96,12 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         var lacksData = metrics.Any(metric => metric.Problem.Length > 0);
         var decision = new ScalingDecision
         {
-            At = now, From = current, Metrics = metrics, Desired = Math.Max(measured, input.Floor),
-            Cause = input.Floor > measured ? ScalingCause.Forecast : ScalingCause.Metrics,
+            At = now, From = current, Metrics = metrics, Desired = Math.Max(measured, input.ForecastMinimum),
+            Cause = input.ForecastMinimum > measured ? ScalingCause.Forecast : ScalingCause.Metrics,
         };
         var stable = Stabilize(input, measured, lacksData);
         var mayScaleToZero = policy.Min == 0 && policy.Down.Select != RateSelection.Disabled;
-        var isIdle = input is { Traffic: TrafficDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1;
+        var isIdle = input is { Traffic: TrafficDemand.Idle, ForecastMinimum: 0, IsUpdating: false } && measured <= 1;
         if (mayScaleToZero && isIdle && !lacksData)
             return decision with { To = 0, Desired = 0, Cause = ScalingCause.Idle };
         return ApplyLimits(decision with { To = decision.Desired }, input, stable, lacksData);
@@ -111,23 +111,23 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private ScalingDecision ApplyLimits(ScalingDecision decision, ScalingInput input, int stable, bool lacksData)
     {
         var (now, current) = (input.Now, input.Current);
-        Limit(Math.Max(decision.To, Math.Max(policy.Min, 1)), ScalingLimit.Minimum);
-        Limit(Math.Min(decision.To, policy.Max), ScalingLimit.Maximum);
+        AdjustTo(Math.Max(decision.To, Math.Max(policy.Min, 1)), ScalingLimit.Minimum);
+        AdjustTo(Math.Min(decision.To, policy.Max), ScalingLimit.Maximum);
         if (lacksData && decision.Desired <= current)
             return decision with { To = current, Limit = ScalingLimit.MissingData };
         var stabilized = decision.To > current
             ? Math.Min(decision.To, stable)
             : Math.Max(decision.To, Math.Min(stable, current));
-        Limit(stabilized, ScalingLimit.Stabilization);
+        AdjustTo(stabilized, ScalingLimit.Stabilization);
         if (input.IsUpdating)
-            Limit(Math.Max(decision.To, current), ScalingLimit.Update);
+            AdjustTo(Math.Max(decision.To, current), ScalingLimit.Update);
         var rules = decision.To > current ? policy.Up : policy.Down;
         if (rules.Select == RateSelection.Disabled)
-            Limit(current, ScalingLimit.Disabled);
-        Limit(_rates.Limit(now, current, decision.To), ScalingLimit.Rate);
+            AdjustTo(current, ScalingLimit.Disabled);
+        AdjustTo(_rateLimits.Limit(now, current, decision.To), ScalingLimit.Rate);
         return decision;
 
-        void Limit(int count, ScalingLimit limit) =>
+        void AdjustTo(int count, ScalingLimit limit) =>
             decision = count == decision.To ? decision : decision with { To = count, Limit = limit };
     }
 
@@ -135,16 +135,16 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private int Stabilize(ScalingInput input, int measured, bool lacksData)
     {
         var (now, current) = (input.Now, input.Current);
-        if (now - _missingSince >= LongGap)
-            _highest.Add(now, current);
-        _missingSince = lacksData ? _missingSince ?? now : null;
+        if (now - _dataMissingSince >= LongGap)
+            _highestRecommendation.Add(now, current);
+        _dataMissingSince = lacksData ? _dataMissingSince ?? now : null;
         // A metric without data recommends the current count, which is no evidence that so many tasks are needed.
         if (!lacksData || measured > current)
-            _highest.Add(now, measured);
+            _highestRecommendation.Add(now, measured);
         // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.
-        _highest.Add(now, input.Floor > current ? input.Floor : 0);
-        _lowest.Add(now, -measured);
-        var raised = Math.Max(current, -_lowest.At(now));
-        return Math.Max(Math.Min(raised, _highest.At(now)), input.Floor);
+        _highestRecommendation.Add(now, input.ForecastMinimum > current ? input.ForecastMinimum : 0);
+        _negatedLowestRecommendation.Add(now, -measured);
+        var raised = Math.Max(current, -_negatedLowestRecommendation.At(now));
+        return Math.Max(Math.Min(raised, _highestRecommendation.At(now)), input.ForecastMinimum);
     }
 }

@@ -21,23 +21,23 @@ public sealed class IdleTimer
     /// <summary>Keyed by the immutable map of nodes, so that many idle services need one pass over it.</summary>
     private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> OlderProxies = [];
 
-    private bool _isRequested;
-    private DateTimeOffset? _requestedAt;
+    private bool _hasNewActivation;
+    private DateTimeOffset? _activatedAt;
     private DateTimeOffset? _idleSince;
     private DateTimeOffset _checkedAt;
     private ulong _revision;
 
     /// <summary>A node's proxy needs a task for an HTTP request: see <see cref="ActivationRequest"/>.</summary>
-    public void Activate() => _isRequested = true;
+    public void Activate() => _hasNewActivation = true;
 
     /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>
     public TrafficDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
     {
         var isContinuous = now >= _checkedAt && now - _checkedAt <= MaxGap && service.Revision == _revision;
-        if (_isRequested)
-            _requestedAt = now;
-        (_isRequested, _checkedAt, _revision) = (false, now, service.Revision);
-        var isActivated = _requestedAt is { } at && now >= at && now - at < RequestTtl;
+        if (_hasNewActivation)
+            _activatedAt = now;
+        (_hasNewActivation, _checkedAt, _revision) = (false, now, service.Revision);
+        var isActivated = _activatedAt is { } at && now >= at && now - at < RequestTtl;
         // An update of an idle service needs one task, to verify the new template.
         if (isActivated || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
         {

@@ -40,7 +40,7 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
         if (IsTolerated(ratio, policy))
             return verdict with { Value = value };
         var replicas = isPerTask
-            ? WithAbsentTasks(policy, ratio, current, verdict.Unready)
+            ? DampedReplicas(policy, ratio, current, verdict.Unready)
             : DesiredReplicas(ratio, count, current);
         return verdict with { Value = value, Replicas = replicas };
     }
@@ -49,7 +49,7 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
 
     /// <summary>Replicas without a usable sample damp the change: they count as idle on the way up, and the missing
     /// ones as fully used on the way down. Tasks that cannot be placed therefore never raise the count.</summary>
-    private int WithAbsentTasks(AutoscalePolicy policy, double ratio, int current, int unready)
+    private int DampedReplicas(AutoscalePolicy policy, double ratio, int current, int unready)
     {
         var count = Measured + Missing + (ratio > 1 ? unready : 0);
         var assumed = ratio > 1 ? 0 : Missing * Math.Max(Target.Value, Target.IsPercent ? 100 : 0);

@@ -23,16 +23,16 @@ internal sealed class ScalingRates(AutoscalePolicy policy)
             return current;
         var sign = Math.Sign(desired - current);
         var rules = sign > 0 ? policy.Up : policy.Down;
-        var steps = rules.Rates.Select(Step);
+        var steps = rules.Rates.Select(RemainingChange);
         var maxStep = rules.Select == RateSelection.Min ? steps.Min() : steps.Max();
         return current + sign * (int)Math.Clamp(maxStep, 0, Math.Abs(desired - current));
 
-        long Step(ScalingRate rate)
+        long RemainingChange(ScalingRate rate)
         {
             var added = _changes.Where(change => now - change.At < rate.Period).Sum(change => (long)change.Added);
-            var start = current - added;
+            var countAtPeriodStart = current - added;
             // A percentage of zero replicas would allow nothing.
-            var allowed = rate.IsPercent ? (Math.Max(start, 1) * rate.Amount + 99) / 100 : rate.Amount;
+            var allowed = rate.IsPercent ? (Math.Max(countAtPeriodStart, 1) * rate.Amount + 99) / 100 : rate.Amount;
             return allowed - sign * added;
         }
     }

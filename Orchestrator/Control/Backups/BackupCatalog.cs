@@ -72,24 +72,24 @@ public sealed class BackupCatalog(StateSnapshot state)
     public BackupStatus StatusOf(BackupPolicy policy, string volume, DateTimeOffset now)
     {
         BackupRun[] runs = [.. BackupsOf(policy.Namespace, volume)];
-        var lastIndex = Array.FindLastIndex(runs, run => run.Phase == BackupPhase.Succeeded);
-        var last = lastIndex < 0 ? null : runs[lastIndex];
-        var failures = runs[(lastIndex + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
+        var lastSuccessIndex = Array.FindLastIndex(runs, run => run.Phase == BackupPhase.Succeeded);
+        var lastSuccess = lastSuccessIndex < 0 ? null : runs[lastSuccessIndex];
+        var failures = runs[(lastSuccessIndex + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
         // The schedule counts from the last success (else the volume's creation), or from its own change if later.
-        IEnumerable<DateTimeOffset> starts = last is not null ? [last.PhaseStartedAt]
+        IEnumerable<DateTimeOffset> starts = lastSuccess is not null ? [lastSuccess.PhaseStartedAt]
             : ActiveCopies(state, policy.Namespace, volume).Select(copy => copy.Meta.CreatedAt);
         var since = starts.Append(policy.ScheduleSetAt).Max();
-        _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var problem);
+        _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var scheduleError);
         var isInProgress = failures.Length == 0 && runs.Any(run => !run.IsFinished && run.Phase != BackupPhase.Queued);
         return new BackupStatus
         {
             Volume = volume,
-            LastBackup = last?.PhaseStartedAt,
+            LastBackup = lastSuccess?.PhaseStartedAt,
             NextBackup = schedule?.NextAfter(now),
-            Overdue = problem.Length > 0 || (!isInProgress && schedule?.NextAfter(since) + Grace < now),
+            Overdue = scheduleError.Length > 0 || (!isInProgress && schedule?.NextAfter(since) + Grace < now),
             Failures = failures.Length,
-            Error = problem.Length > 0 ? $"the schedule cannot run: {problem}" : failures.LastOrDefault()?.Error,
-            Warning = last is { Warning.Length: > 0 } ? last.Warning : null,
+            Error = scheduleError.Length > 0 ? $"the schedule cannot run: {scheduleError}" : failures.LastOrDefault()?.Error,
+            Warning = lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null,
         };
     }
 

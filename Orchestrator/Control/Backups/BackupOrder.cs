@@ -15,7 +15,7 @@ internal static class BackupOrder
     public static string? ReasonToWait(StateSnapshot state, BackupRun[] group)
     {
         var pending = new Lazy<HashSet<TaskId>>(() => TasksAwaitingBackup(state, group[0]));
-        var stopped = group.SelectMany(run => StoppedBy(state, run)).ToArray();
+        var stopped = group.SelectMany(run => TasksStoppedBy(state, run)).ToArray();
         return new PrimaryLast(state, standby => !stopped.Contains(standby) && pending.Value.Contains(standby.Id))
             .ReasonToWait(stopped);
     }
@@ -24,14 +24,14 @@ internal static class BackupOrder
     private static HashSet<TaskId> TasksAwaitingBackup(StateSnapshot state, BackupRun first) =>
         [.. state.All(StoredKinds.BackupRuns).Values
             .Where(run => !run.IsFinished && run.Meta.CreatedAt <= first.Meta.CreatedAt + BatchWindow)
-            .Select(run => StoppedBy(state, run)).Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
+            .Select(run => TasksStoppedBy(state, run)).Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
             .SelectMany(tasks => tasks, (_, task) => task.Id)];
 
-    private static ServiceTask[] StoppedBy(StateSnapshot state, BackupRun run)
+    private static ServiceTask[] TasksStoppedBy(StateSnapshot state, BackupRun run)
     {
         if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop)
             return [];
-        var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
-        return [.. copies.SelectMany(copy => VolumeHolds.UsersOf(state, copy))];
+        var volumesOnNodes = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
+        return [.. volumesOnNodes.SelectMany(copy => VolumeHolds.UsersOf(state, copy))];
     }
 }

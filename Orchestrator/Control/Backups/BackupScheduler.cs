@@ -10,7 +10,7 @@ public static class BackupScheduler
     public const int KeptRuns = 10;
 
     /// <summary>How long a client can read the result of a run whose volume has no scheduled backups.</summary>
-    private static readonly TimeSpan OrphanLifetime = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan UnscheduledRunLifetime = TimeSpan.FromMinutes(10);
 
     public static BackupRun NewRun(BackupPolicy policy, string volume, string id, DateTimeOffset now) => new()
     {
@@ -26,7 +26,7 @@ public static class BackupScheduler
     {
         var catalog = new BackupCatalog(state);
         return catalog.Policies.Select(policy => Schedule(catalog, policy, now, ids))
-            .Append([.. catalog.Runs.SelectMany(runs => Expired(state, catalog, [.. runs], now)).Select(Change.Delete)])
+            .Append([.. catalog.Runs.SelectMany(runs => ExpiredRuns(state, catalog, [.. runs], now)).Select(Change.Delete)])
             .Where(changes => !changes.IsEmpty);
     }
 
@@ -67,7 +67,7 @@ public static class BackupScheduler
         ];
     }
 
-    private static IEnumerable<BackupRun> Expired(
+    private static IEnumerable<BackupRun> ExpiredRuns(
         StateSnapshot state, BackupCatalog catalog, BackupRun[] runs, DateTimeOffset now)
     {
         var (ns, volume) = (runs[0].Namespace, runs[0].Volume);
@@ -79,6 +79,6 @@ public static class BackupScheduler
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
         return runs.Where(run => run.IsFinished).Reverse().Where((run, newerRuns) => run != lastBackup
-            && (newerRuns >= KeptRuns || (!isScheduled && now - run.PhaseStartedAt > OrphanLifetime)));
+            && (newerRuns >= KeptRuns || (!isScheduled && now - run.PhaseStartedAt > UnscheduledRunLifetime)));
     }
 }

@@ -11,14 +11,14 @@ namespace Orchestrator.Control.Backups;
 public static class CommandTargets
 {
     /// <exception cref="StorageException">no single task can run the command</exception>
-    public static ServiceTask Find(StateSnapshot state, BackupRun run, Volume copy)
+    public static ServiceTask Find(StateSnapshot state, BackupRun run, Volume volume)
     {
         var view = state.In(run.Namespace);
-        var running = VolumeHolds.UsersOf(view, copy)
+        var running = VolumeHolds.UsersOf(view, volume)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
         // Tasks of jobs, and read-only users such as an exporter, are chosen only if there is no other task.
         var best = running.GroupBy(task => task.Run > 0 || !MountsWritable(task)).MinBy(group => group.Key)?.ToArray()
-            ?? throw StorageException.Conflict(NoTask(run.Volume));
+            ?? throw StorageException.Conflict(NoTaskMessage(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
             throw StorageException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
                 + "where the command should run: mount it read-only in the others, or use --consistency stop");
@@ -29,10 +29,10 @@ public static class CommandTargets
                 + "that the author of the command lacked: a user who may enter the task must set the command again");
 
         bool MountsWritable(ServiceTask task) =>
-            VolumeMounts.Of(view, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
+            VolumeMounts.Of(view, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
     }
 
-    public static string NoTask(string volume) => $"no running task mounts volume {volume}, so the command cannot run";
+    public static string NoTaskMessage(string volume) => $"no running task mounts volume {volume}, so the command cannot run";
 
     /// <summary>Host permissions and service accounts of the task and of all that share a network or volumes.</summary>
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)

@@ -15,9 +15,9 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
 
     /// <summary>The wait after the task is ready. Ready normally means listening (<see cref="Assignment.MustListen"/>),
     /// so the delays are for images without ports, and for nodes of version 0.4 and earlier.</summary>
-    private static readonly TimeSpan DelayWithCheck = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan DelayWithoutCheck = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongDelay = TimeSpan.FromSeconds(30);
 
     /// <returns>null if the restore command can run</returns>
     public string? ReasonToWait()
@@ -25,12 +25,12 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
             // Restored files need no initialization, so they get the short delay too.
-            var hasCheck = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles;
-            if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
+            var needsShortDelay = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles;
+            if (now - ready.RunningSince >= (needsShortDelay ? ShortDelay : LongDelay))
                 return null;
-            return $"task {state.NameOf(ready)} " + (hasCheck
+            return $"task {state.NameOf(ready)} " + (needsShortDelay
                 ? "is starting"
-                : $"has no health check, so it gets {DelayWithoutCheck.TotalSeconds:0} s to initialize");
+                : $"has no health check, so it gets {LongDelay.TotalSeconds:0} s to initialize");
         }
         if (WriterOf(state, copy) is not { } writer)
             return "no task writes to the volume";
@@ -39,7 +39,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     }
 
     /// <returns>why the restore fails; null if it may continue to wait</returns>
-    public string? Failure() => RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
+    public string? FailureReason() => RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
         ?? CrashLoopError() ?? StartError();
 
     /// <summary>The task may mount further volumes (siblings) that are being restored, and needs all of them.</summary>

@@ -17,14 +17,14 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     private readonly VolumeUsers _users = new(state);
 
     private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
-        .OrderBy(copy => OpenRestoreOf(state, copy.DisplayName) is null);
+        .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null);
 
     /// <param name="state">scoped to one namespace</param>
-    public static BackupRun? OpenRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
+    public static BackupRun? UnfinishedRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
         .Values.FirstOrDefault(run => run is { IsRestore: true, IsFinished: false } && run.Volume == volume);
 
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
-    public IEnumerable<List<Volume>> Groups(DateTimeOffset now)
+    public IEnumerable<List<Volume>> RestoreGroups(DateTimeOffset now)
     {
         // A locked (Hold) copy is stale while a database dump is loaded into its replacement. Such a copy comes last,
         // because its task may wait for a volume that is not yet restored.
@@ -32,8 +32,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
         {
-            var together = new MoveGroup(state, [first], now).Copies;
-            var group = remaining.FindAll(copy => together.Any(other => other.Key == copy.Key));
+            var mountedTogether = new MoveGroup(state, [first], now).Copies;
+            var group = remaining.FindAll(copy => mountedTogether.Any(other => other.Key == copy.Key));
             remaining.RemoveAll(group.Contains);
             yield return group;
         }
@@ -43,7 +43,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     public string? SkipReason(Volume copy)
     {
         var arguments = EngineNames.Arguments(copy.Name);
-        if (OpenRestoreOf(state, copy.DisplayName) is not null)
+        if (UnfinishedRestoreOf(state, copy.DisplayName) is not null)
             return null; // its restore has already begun
         if (copy is { IsPerNode: true, Slots.IsEmpty: true })
             return "each node has its own copy";
@@ -64,7 +64,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     {
         if (state.Node(node) is not null)
             throw StorageException.Conflict($"node {hostname} must be removed before its volumes are restored");
-        var run = OpenRestoreOf(state, volume);
+        var run = UnfinishedRestoreOf(state, volume);
         var lost = Array.Find(BackupCatalog.ActiveCopies(state, ns, volume), copy => copy.NodeId == node);
         if (run is not null || lost is null)
             return (run, []);

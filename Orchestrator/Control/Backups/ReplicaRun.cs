@@ -19,11 +19,11 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <summary>Bounds the size of the stored <see cref="BackupRun"/>.</summary>
     private const int MaxRecordedCopies = 100;
 
-    private readonly BackupReplica _replica = run.Replica!;
+    private readonly BackupReplica _selection = run.Replica!;
 
     /// <summary>The chosen replica's copy, with the shared lineage; null if it is gone.</summary>
-    public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _replica.Volume) is { } copy
-        ? copy with { Origin = _replica.Lineage }
+    public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
+        ? copy with { Origin = _selection.Lineage }
         : null;
 
     private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
@@ -41,12 +41,12 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
            select new Candidate(copy, task, isPrimary),
     ];
 
-    private IEnumerable<Candidate> Ready =>
-        Running.Where(replica => replica.Task.Status.IsServing && !_replica.Failed.Contains(replica.Copy.DisplayName));
+    private IEnumerable<Candidate> Eligible =>
+        Running.Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
 
     /// <summary>A repository in a folder may be local, so restic stays on one node while the replica changes.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
-    public static NodeId? FolderNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
+    public static NodeId? LastResticNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
     {
         var last = new BackupCatalog(state).BackupsOf(ns, volume).LastOrDefault(
             past => past.Phase == BackupPhase.Succeeded && past.Settings.Repository.Location == repository.Location);
@@ -57,9 +57,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">no replica can run the command</exception>
     public BackupRun Assign()
     {
-        var chosen = run.IsRestore ? RestoreTarget() : Ready.FirstOrDefault() ?? throw NotReady(run.Volume);
+        var chosen = run.IsRestore ? RestoreTarget() : Eligible.FirstOrDefault() ?? throw NotReady(run.Volume);
         var lineages = Copies.Take(MaxRecordedCopies).Select(copy => copy.Lineage);
-        var selection = _replica with { Volume = chosen.Copy.DisplayName, Copies = [.. lineages] };
+        var selection = _selection with { Volume = chosen.Copy.DisplayName, Copies = [.. lineages] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
 
@@ -68,7 +68,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     {
         if (run.IsRestore && !IsChosen(RestoreTarget()))
             throw StorageException.Conflict("another member became the primary: repeat the restore");
-        return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_replica.Volume);
+        return run.IsRestore || Eligible.Any(IsChosen) ? Copy! : throw NotReady(_selection.Volume);
     }
 
     /// <summary>Retries a failed dump on another replica. Failing that, backs up wiped data as a new lineage.</summary>
@@ -78,32 +78,32 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
         if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
             return null;
-        var retry = (run with { Warning = "" }).WithWarning($"member {_replica.Volume}: {result.Error}");
-        var withFailure = _replica with { Failed = _replica.Failed.Add(_replica.Volume) };
+        var retry = (run with { Warning = "" }).WithWarning($"member {_selection.Volume}: {result.Error}");
+        var withFailure = _selection with { Failed = _selection.Failed.Add(_selection.Volume) };
         if (ShouldTryAnotherReplica(result))
             return retry with { Phase = BackupPhase.Queued, NodeId = null, Replica = withFailure };
         return result.IsEmptied
-            ? retry with { Phase = BackupPhase.Preparing, Replica = _replica with { Lineage = run.Id } }
+            ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { Lineage = run.Id } }
             : null;
     }
 
     /// <summary>The data starts a new lineage only if no running replica is left from the last run.</summary>
-    public BackupRun WithLineage(SnapshotHistory history) => _replica.Lineage.Length > 0
+    public BackupRun WithLineage(SnapshotHistory history) => _selection.Lineage.Length > 0
         ? run
-        : run with { Replica = _replica with { Lineage = ContinuedLineage(history) ?? run.Id } };
+        : run with { Replica = _selection with { Lineage = ContinuedLineage(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
 
-    private bool IsChosen(Candidate candidate) => candidate.Copy.DisplayName == _replica.Volume;
+    private bool IsChosen(Candidate candidate) => candidate.Copy.DisplayName == _selection.Volume;
 
     private NodeId ResticNodeFor(Volume chosen)
     {
         var repository = run.Settings.Repository;
-        if (FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) is { } previous)
+        if (LastResticNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) is { } previous)
             return previous;
         // For a folder, prefer the first replica's node: unlike the primary's, it is found again without earlier runs.
-        return repository.IsFolder && _replica.Failed.IsEmpty
+        return repository.IsFolder && _selection.Failed.IsEmpty
             ? Copies.First(copy => state.Node(copy.NodeId) is { IsReady: true }).NodeId
             : chosen.NodeId;
     }
@@ -112,8 +112,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     private bool ShouldTryAnotherReplica(ResticResult result)
     {
         var isPrimaryWiped = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
-        var hasTriesLeft = _replica.Failed.Length + 1 < MaxTriedReplicas;
-        return !isPrimaryWiped && hasTriesLeft && Ready.Any(replica => !IsChosen(replica));
+        var hasTriesLeft = _selection.Failed.Length + 1 < MaxTriedReplicas;
+        return !isPrimaryWiped && hasTriesLeft && Eligible.Any(replica => !IsChosen(replica));
     }
 
     private string? ContinuedLineage(SnapshotHistory history)
@@ -139,8 +139,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
         if (serviceWithProbe is null)
         {
-            var pattern = _replica.Volume.Length > 0 ? _replica.Volume : run.Volume;
-            return Ready.FirstOrDefault(replica => SlotTemplates.Matches(pattern, replica.Copy.DisplayName))
+            var pattern = _selection.Volume.Length > 0 ? _selection.Volume : run.Volume;
+            return Eligible.FirstOrDefault(replica => SlotTemplates.Matches(pattern, replica.Copy.DisplayName))
                 ?? throw NotReady(pattern);
         }
         return Array.Find(Running, replica => replica.IsPrimary) ?? throw StorageException.Conflict(

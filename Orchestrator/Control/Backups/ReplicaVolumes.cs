@@ -7,37 +7,37 @@ namespace Orchestrator.Control.Backups;
 internal static class ReplicaVolumes
 {
     /// <summary>The backup policy dumps only one replica, or the service has a probe that finds the primary.</summary>
-    public static bool IsReplicated(StateSnapshot state, Volume copy) =>
-        new BackupCatalog(state).PolicyOf(copy.Namespace, copy.DisplayName) is { Settings.DumpsOneReplica: true }
-        || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
+    public static bool IsReplicated(StateSnapshot state, Volume volume) =>
+        new BackupCatalog(state).PolicyOf(volume.Namespace, volume.DisplayName) is { Settings.DumpsOneReplica: true }
+        || new VolumeSiblings(state, volume.Namespace).ServicesOf(volume.DisplayName)
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
     /// <summary>Also true if other tasks of its service merely have their own volumes: they may be shards.</summary>
-    public static bool MayBeReplica(StateSnapshot state, Volume copy) =>
-        IsReplicated(state, copy) || PeersOf(state, copy).Any();
+    public static bool MayBeReplica(StateSnapshot state, Volume volume) =>
+        IsReplicated(state, volume) || PeersOf(state, volume).Any();
 
     /// <summary>Advice for a lost replica. If it was the last one, an empty start would lose all the data.</summary>
-    public static string Advice(StateSnapshot state, Volume copy)
+    public static string Advice(StateSnapshot state, Volume volume)
     {
-        var reset = $"swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
-        if (PeersOf(state, copy).Any(peer => state.Node(peer.NodeId) is { IsDown: false }))
+        var reset = $"swarmnet volume reset {EngineNames.Arguments(volume.Name)}";
+        if (PeersOf(state, volume).Any(peer => state.Node(peer.NodeId) is { IsDown: false }))
             return $"let it start empty and copy the data from the other members: {reset}";
         var text = "first check where the data is left: no other member of its service is on a node that is up. If "
             + $"a member elsewhere has the data: {reset}";
         var catalog = new BackupCatalog(state);
-        if (catalog.PolicyOf(copy.Namespace, copy.DisplayName) is not { } policy)
+        if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is not { } policy)
             return text;
-        var backup = catalog.BackupNameOf(copy.Namespace, copy.DisplayName);
-        var backupName = BackupCatalog.Arguments(copy.Namespace, backup);
+        var backup = catalog.BackupNameOf(volume.Namespace, volume.DisplayName);
+        var backupName = BackupCatalog.Arguments(volume.Namespace, backup);
         var preparation = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
         return $"{text}; otherwise restore the backup: {preparation}swarmnet volume restore {backupName}";
     }
 
-    private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume copy)
+    private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume volume)
     {
-        var services = copy.Slots.Select(ServiceOf).ToHashSet();
-        return state.Volumes.Values.Where(other => other.IsActive && other.Namespace == copy.Namespace
-            && other.Slots.Any(slot => services.Contains(ServiceOf(slot)) && !copy.Slots.Contains(slot)));
+        var services = volume.Slots.Select(ServiceOf).ToHashSet();
+        return state.Volumes.Values.Where(other => other.IsActive && other.Namespace == volume.Namespace
+            && other.Slots.Any(slot => services.Contains(ServiceOf(slot)) && !volume.Slots.Contains(slot)));
     }
 
     private static string ServiceOf(string slot) => slot[..slot.LastIndexOf('.')];

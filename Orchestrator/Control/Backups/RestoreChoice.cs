@@ -37,7 +37,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var first = run with
         {
             Snapshot = snapshot.Id,
-            Lineage = IsFromSameVolume ? history.LineageOf(run.Source).AfterRestoreOf(snapshot) : "",
+            Lineage = IsFromSameVolume ? history.LineageOf(run.Source).LineageAfterRestoreOf(snapshot) : "",
             Group = others.Count > 0 ? run.Id : "",
         };
         if (!isDump)
@@ -45,7 +45,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, others);
         foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
             first = first.WithWarning(warning);
-        return [first, .. others.Select(volume => RunOf(volume, snapshot))];
+        return [first, .. others.Select(volume => PartnerRunOf(volume, snapshot))];
     }
 
     private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
@@ -71,7 +71,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (SnapshotNames.HasUnlistedPartners(snapshot))
             throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
-        var orphaned = partners.Where(name => IsOrphaned(name) && history.Match(snapshot, name) is not null);
+        var orphaned = partners.Where(name => IsOrphaned(name) && history.PartnerSnapshotOf(snapshot, name) is not null);
         return [.. _siblings.Transitive(run.Volume, partners.Contains).Union(orphaned)];
     }
 
@@ -102,7 +102,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private void RequireUnambiguous(ResticSnapshot chosen)
     {
         var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
-        if (LaterFlawedSnapshot(chosen) is { } suspect)
+        if (LaterSuspectSnapshot(chosen) is { } suspect)
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
                 + $"or {good}");
@@ -119,9 +119,9 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     }
 
     /// <summary>A later snapshot that was taken after a volume was replaced or emptied, perhaps on purpose.</summary>
-    private ResticSnapshot? LaterFlawedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    private ResticSnapshot? LaterSuspectSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
-        .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsSuspect(run.Source, s));
+        .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsAfterDataLoss(run.Source, s));
 
     /// <summary>A good snapshot that the original cluster took after it was restored elsewhere.</summary>
     private ResticSnapshot? DivergedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
@@ -155,7 +155,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private static string TimeOf(ResticSnapshot snapshot) =>
         FormattableString.Invariant($"{snapshot.Time.UtcDateTime:u}");
 
-    private BackupRun RunOf(string volume, ResticSnapshot chosen)
+    private BackupRun PartnerRunOf(string volume, ResticSnapshot chosen)
     {
         if (state.Format < Formats.DataSafety)
             throw PartnerError(chosen, "a manager runs an older version: upgrade it");
@@ -164,7 +164,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var listing = history.ListingOf(volume);
         if (listing is { Result.Error: { Length: > 0 } error })
             throw PartnerError(chosen, $"the repository of volume {volume} cannot be read: {error}");
-        var match = history.Match(chosen, volume)
+        var match = history.PartnerSnapshotOf(chosen, volume)
             ?? throw PartnerError(chosen, $"the snapshot of volume {volume} is missing");
         if (state.Node(run.NodeId!.Value) is { } node
             && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
@@ -173,7 +173,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id,
-            Lineage = history.LineageOf(volume).AfterRestoreOf(match),
+            Lineage = history.LineageOf(volume).LineageAfterRestoreOf(match),
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }
@@ -193,9 +193,9 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
         // An undo snapshot is the one that is taken just before a restore.
-        if (!SnapshotNames.IsUndo(snapshot) && history.DefectOf(run.Source, snapshot) is { } flaw)
+        if (!SnapshotNames.IsSafetySnapshot(snapshot) && history.DefectOf(run.Source, snapshot) is { } flaw)
             yield return $"snapshot {snapshot.Id[..8]} {flaw}";
-        var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsUndo(s), snapshot);
+        var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsSafetySnapshot(s), snapshot);
         if (run.Snapshot.Length == 0 && history.DefectOf(run.Source, newest) is { } reason)
             yield return $"the restored data is from {TimeOf(snapshot)}, "
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";
@@ -216,6 +216,6 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + "both volumes are on one node: restore or move that one too";
         foreach (var partner in SkipsPartners ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
             yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"
-                + (history.Match(snapshot, partner) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
+                + (history.PartnerSnapshotOf(snapshot, partner) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
     }
 }

@@ -40,7 +40,7 @@ public static class RestoreEffects
         if (run.LoadsNewCopy && copies is [var replaced])
             foreach (var risk in DumpLoadRisks(state, run, replaced, target))
                 yield return risk;
-        if (new RestoreTargets(state, run.Namespace, run.Volume).RejectionBy(target) is { } refusal)
+        if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } refusal)
             yield return $"the volume's tasks will wait after the restore, because {refusal}";
         foreach (var copy in copies)
             if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)

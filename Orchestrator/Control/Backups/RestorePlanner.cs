@@ -44,14 +44,14 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
     /// <returns>the source's task, as the scratch service's template, if no service uses the target; or null</returns>
-    public ServiceTask? ScratchModel(string source) => state.Format >= Formats.Version05
+    public ServiceTask? TaskToCloneForScratch(string source) => state.Format >= Formats.Version05
         && source != name && !BackupPolicy.IsTemplate(name)
         && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
             ? ScratchServices.SourceTaskOf(state, ns, source)
             : null;
 
     /// <summary>Records which other volumes of the same tasks the caller may not restore with this one.</summary>
-    public BackupRun WithSiblingLimits(BackupRun run, Func<string, bool> isForbidden)
+    public BackupRun WithForbiddenVolumes(BackupRun run, Func<string, bool> isForbidden)
     {
         if (state.Format < Formats.DataSafety)
             return run;
@@ -60,11 +60,11 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     }
 
     /// <summary>Uses the backup policy's restore command, with its author's permissions and not the caller's.</summary>
-    public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? scratchModel)
+    public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? taskToClone)
     {
         // The target's policy wins for its own backups, and for a slot template, which always needs a dump command.
         var prefersTarget = options is { HasSource: false, HasRepository: false } || BackupPolicy.IsTemplate(name);
-        var sourcePolicy = prefersTarget || scratchModel is not null ? _catalog.PolicyOf(ns, run.Source) : null;
+        var sourcePolicy = prefersTarget || taskToClone is not null ? _catalog.PolicyOf(ns, run.Source) : null;
         var policy = prefersTarget ? _catalog.PolicyOf(ns, name) ?? sourcePolicy : sourcePolicy;
         if (policy?.Settings is not { RestoreCommand.IsEmpty: false } stored)
             return run;
@@ -80,16 +80,16 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         // The source's node has the image, and a repository that is a local folder.
         var sourceNode = options.Node is null && model.NodeId is { } id ? state.Node(id) : null;
-        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : Target();
+        var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : RequireTargetNode();
         return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
     }
 
     public BackupRun Place(BackupRun run) =>
-        IntoReplicas(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = Target().Id } : PlaceDump(run));
+        PlaceReplicaDump(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run));
 
     /// <summary>Restores a dump through one replica, which passes it on to the others.</summary>
     /// <returns>the run of the slot template; null if the request is for one volume</returns>
-    private BackupRun? IntoReplicas(BackupRun run)
+    private BackupRun? PlaceReplicaDump(BackupRun run)
     {
         var template = _catalog.BackupNameOf(ns, name);
         var isOneReplica = template != name;
@@ -155,7 +155,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         var current = _copies.FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
             throw StorageException.Conflict(
-                $"{CommandTargets.NoTask(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
+                $"{CommandTargets.NoTaskMessage(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
         return CanDuplicate(current, CommandTargets.Find(state, run, current))
             ? run with { NodeId = current.NodeId, LoadsNewCopy = true, CopiesFiles = true }
             : run;
@@ -183,10 +183,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (LoadReadiness.WriterOf(state, lost) is null)
             throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is "
                 + "none: deploy its service, or scale it up");
-        return run with { NodeId = Target().Id, LoadsNewCopy = true };
+        return run with { NodeId = RequireTargetNode().Id, LoadsNewCopy = true };
     }
 
-    private Node Target()
+    private Node RequireTargetNode()
     {
         if (options.Node is "")
             throw StorageException.Invalid("the node is empty");

@@ -27,12 +27,12 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
     /// <param name="planned">the number of restores that are about to be started on a node</param>
     public IEnumerable<Node> Candidates(Func<NodeId, int>? planned = null)
     {
-        var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == ns).ToArray();
-        var copies = BackupCatalog.ActiveCopies(state, ns, volume);
+        var backupRuns = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == ns).ToArray();
+        var activeCopies = BackupCatalog.ActiveCopies(state, ns, volume);
         string[] names = [volume, .. _siblings.Of(volume)];
-        var restoring = runs.Where(run => run is { IsRestore: true, IsFinished: false } && names.Contains(run.Volume))
+        var restoring = backupRuns.Where(run => run is { IsRestore: true, IsFinished: false } && names.Contains(run.Volume))
             .Select(run => run.NodeId).OfType<NodeId>();
-        var current = restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
+        var current = restoring.Concat(activeCopies.Select(copy => copy.NodeId)).Select(state.Node)
             .FirstOrDefault(node => node is { IsReady: true });
         if (current is not null)
             return [current];
@@ -41,23 +41,23 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
         return usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared
             ? [shared]
-            : Rank(usable, runs, planned);
+            : Rank(usable, backupRuns, planned);
     }
 
-    private IEnumerable<Node> Rank(List<Node> usable, BackupRun[] runs, Func<NodeId, int>? planned)
+    private IEnumerable<Node> Rank(List<Node> usable, BackupRun[] backupRuns, Func<NodeId, int>? planned)
     {
-        var succeededOn = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
+        var succeededOn = backupRuns.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
         var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
             .ThenBy(node => !succeededOn.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxCandidates).ToList();
         // Nodes that cannot run the volume's tasks are returned only if none can. The filter is lazy.
         return ranked.Exists(CanRunTasks) ? ranked.Where(CanRunTasks) : ranked;
 
-        bool CanRunTasks(Node node) => RejectionBy(node) is null;
+        bool CanRunTasks(Node node) => SchedulingProblemOn(node) is null;
     }
 
     /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
-    public string? RejectionBy(Node node) =>
+    public string? SchedulingProblemOn(Node node) =>
         BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] && copy.NodeId != node.Id
             ? (_simulatedMove ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).TargetProblem(node)
             : null;

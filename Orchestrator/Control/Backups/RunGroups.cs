@@ -37,10 +37,10 @@ public static class RunGroups
         var names = Array.ConvertAll(runs, entry => entry.Volume);
         var siblings = new VolumeSiblings(state, ns);
         // The earlier members come from the restic repository, because a restored cluster state lacks later runs.
-        var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
+        var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
             .ToArray();
         // If no service mounts these volumes, they have no siblings, so the unmounted earlier members count instead.
-        var ofRemovedService = names.Any(IsMounted) ? [] : partners.Where(name => !IsMounted(name));
+        var ofRemovedService = names.Any(IsMounted) ? [] : earlierMembers.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
             .FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
 
@@ -51,7 +51,7 @@ public static class RunGroups
             catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
             && BackupCatalog.ActiveCopies(state, ns, name).Length <= 1;
 
-        bool WasInGroup(string name) => partners.Contains(name)
+        bool WasInGroup(string name) => earlierMembers.Contains(name)
             || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 

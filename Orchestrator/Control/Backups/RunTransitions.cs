@@ -20,7 +20,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
-    private readonly VolumeDraft _draft = new(state, now);
+    private readonly VolumeDraft _volumes = new(state, now);
 
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
@@ -75,7 +75,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             node = copy.NodeId;
         }
         foreach (var entry in runs)
-            VolumeHolds.Hold(_draft, ActiveCopies(entry), HoldOf(entry));
+            VolumeHolds.Hold(_volumes, ActiveCopies(entry), HoldOf(entry));
         // A restore has a group only once its snapshots are chosen.
         return run is { IsRestore: true, Group.Length: > 0 }
             ? BeginDownload(runs)
@@ -95,7 +95,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (run.IsRestore)
             return SwitchWhenStopped(active);
         return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
-            ? RequeueIfGrown() ?? Enter(BackupPhase.Saving, Runs)
+            ? RequeueIfVolumeAdded() ?? Enter(BackupPhase.Saving, Runs)
             : [];
     }
 
@@ -106,13 +106,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var reachable = Array.FindAll(active, IsReachable);
         if (reachable.Any(copy => !copy.Hold!.IsBroken && !VolumeHolds.AreUsersStopped(state, copy)))
             return [];
-        var evictions = Suspensions.EvictUsers(state, active, now);
+        var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
             return evictions;
         if (run.LoadsNewCopy)
             return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
         foreach (var entry in Runs)
-            VolumeSwitch.Complete(_draft, NewCopyOf(entry)!, ActiveCopies(entry));
+            VolumeSwitch.Complete(_volumes, NewCopyOf(entry)!, ActiveCopies(entry));
         return EndRestore(Runs);
     }
 
@@ -124,12 +124,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var readiness = new LoadReadiness(state, run, copy, now);
         if (readiness.ReasonToWait() is not { } reason)
             return Enter(BackupPhase.Importing, [run]);
-        return readiness.Failure() is { } error ? Fail(error) : Wait(reason);
+        return readiness.FailureReason() is { } error ? Fail(error) : Wait(reason);
     }
 
     /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
     public ImmutableArray<Change> EndSaving() =>
-        Runs.All(entry => entry.Snapshot.Length > 0) ? Release(BackupPhase.Pruning, Runs) : [];
+        Runs.All(entry => entry.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
 
     /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
     /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
@@ -158,16 +158,16 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             BackupPhase.Precopying =>
                 Enter(BackupPhase.Stopping, [next with { Parent = result.Snapshot, PrecopiedAt = result.StartedAt }]),
             BackupPhase.Saving when Runs.Length > 1 => [Change.Update(done)], // EndSaving advances the group
-            BackupPhase.Saving => Release(BackupPhase.Pruning, [done]),
+            BackupPhase.Saving => ReleaseAndEnter(BackupPhase.Pruning, [done]),
             BackupPhase.Restoring when run.CopiesFiles =>
                 CopyProblemOf(run) is { } problem ? Fail(problem) : BeginDumpLoad(),
             BackupPhase.Restoring => Enter(BackupPhase.Stopping, [done]),
             BackupPhase.Importing => EndRestore([done]),
-            BackupPhase.Pruning => Release(BackupPhase.Succeeded, Runs.Select(WithRemoved)),
+            BackupPhase.Pruning => ReleaseAndEnter(BackupPhase.Succeeded, Runs.Select(WithPrunedSnapshots)),
             _ => throw new UnreachableException(),
         };
 
-        BackupRun WithRemoved(BackupRun entry)
+        BackupRun WithPrunedSnapshots(BackupRun entry)
         {
             var listed = listings.Where(item => item.Volume == entry.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
@@ -180,9 +180,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>Ends the group. A backup whose snapshots are saved has succeeded, even if the pruning fails.</summary>
     /// <remarks>No restic command of the group may be running.</remarks>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
-        ? Release(BackupPhase.Succeeded,
+        ? ReleaseAndEnter(BackupPhase.Succeeded,
             Runs.Select(r => r.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
-        : Release(BackupPhase.Failed, Runs.Select(r => r with { Error = error }));
+        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(r => r with { Error = error }));
 
     private static VolumeHold HoldOf(BackupRun entry) => new()
     {
@@ -192,7 +192,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> RestartWithNewLineage(Volume emptied, string error)
     {
-        _draft.Put(emptied with { Origin = run.Id });
+        _volumes.Put(emptied with { Origin = run.Id });
         // The other runs of a group are in progress, so a run in a group only repeats its step.
         return run.Group.Length > 0
             ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
@@ -217,7 +217,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail(error);
         next = next with { Error = RunGroups.ErrorOf(run, error) };
         // The other runs' restic commands may still be running, so the planner ends the group later.
-        return Runs.Length > 1 ? [Change.Update(next)] : Release(BackupPhase.Failed, [next]);
+        return Runs.Length > 1 ? [Change.Update(next)] : ReleaseAndEnter(BackupPhase.Failed, [next]);
     }
 
     private ImmutableArray<Change> BeginStop(Volume[] active)
@@ -228,25 +228,25 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (!run.IsRestore && state.Format >= Formats.DataSafety)
             hold = hold with { MaxDowntime = Runs.Min(entry => entry.Settings.MaxDowntime) };
         var stop = VolumeHolds.Stop(
-            state, _draft, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
+            state, _volumes, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
-        return RequeueIfGrown() ??
+        return RequeueIfVolumeAdded() ??
         [
             .. Runs.Select(entry => Change.Update(entry with { StoppedAt = now, Waiting = "" })),
-            .. _draft.Changes, .. stop.Changes,
+            .. _volumes.Changes, .. stop.Changes,
         ];
     }
 
     /// <summary>Queues the backups again if the tasks have gained a volume since the admission.</summary>
     /// <returns>null if the group is complete</returns>
-    private ImmutableArray<Change>? RequeueIfGrown()
+    private ImmutableArray<Change>? RequeueIfVolumeAdded()
     {
         if (run.IsRestore || state.Format < Formats.DataSafety)
             return null;
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveCopies(run)[0]);
         return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
-            ? Release(BackupPhase.Queued, Runs.Select(r => r with { Group = "", StoppedAt = null, Warning = "" }))
+            ? ReleaseAndEnter(BackupPhase.Queued, Runs.Select(r => r with { Group = "", StoppedAt = null, Warning = "" }))
             : null;
     }
 
@@ -324,7 +324,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (runs[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
             return Enter(BackupPhase.Importing, runs); // a dump for the running task needs no new copy
         // A group is queued again to take all its holds at once, so that two operations cannot deadlock.
-        return runs.Length > 1 ? Release(BackupPhase.Queued, runs) : BeginDownload(runs);
+        return runs.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, runs) : BeginDownload(runs);
     }
 
     private ImmutableArray<Change> BeginDownload(BackupRun[] runs)
@@ -332,7 +332,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
         foreach (var entry in runs)
-            VolumeSwitch.Begin(_draft, EngineNames.Of(entry.Namespace, entry.Volume), node, HoldOf(entry));
+            VolumeSwitch.Begin(_volumes, EngineNames.Of(entry.Namespace, entry.Volume), node, HoldOf(entry));
         return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
@@ -344,7 +344,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var scratch = run.UsesScratchService ? ScratchServices.Create(state, run, now) : [];
         if (run.UsesScratchService && scratch.IsEmpty)
             return Fail($"no service writes to volume {run.Source} any more");
-        DumpLoads.Begin(_draft, NewCopyOf(run)!, earlier.SingleOrDefault(), run.CopiesFiles);
+        DumpLoads.Begin(_volumes, NewCopyOf(run)!, earlier.SingleOrDefault(), run.CopiesFiles);
         return Enter(BackupPhase.Starting, [run]).AddRange(scratch);
     }
 
@@ -352,8 +352,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         foreach (var entry in runs)
             if (entry.Lineage.Length > 0 && ActiveCopies(entry) is [var copy] && copy.NodeId == entry.NodeId)
-                _draft.Put(copy with { Origin = entry.Lineage });
-        return Release(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
+                _volumes.Put(copy with { Origin = entry.Lineage });
+        return ReleaseAndEnter(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
     }
 
     private BackupRun WithUndoAdvice(BackupRun entry)
@@ -381,7 +381,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     }
 
     private IReadOnlyList<Volume> CopiesOf(BackupRun entry) =>
-        entry.IsCluster ? [] : _draft.CopiesOf(EngineNames.Of(entry.Namespace, entry.Volume));
+        entry.IsCluster ? [] : _volumes.CopiesOf(EngineNames.Of(entry.Namespace, entry.Volume));
 
     private Volume[] ActiveCopies(BackupRun entry) => [.. CopiesOf(entry).Where(copy => copy.IsActive)];
 
@@ -395,15 +395,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         .Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Enters the phase, releases the group's holds, and completes or undoes the load of a dump.</summary>
-    private ImmutableArray<Change> Release(BackupPhase phase, IEnumerable<BackupRun> runs)
+    private ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> runs)
     {
         IEnumerable<Change> tasks = [];
         if (LoadingCopy is { } loading)
             tasks = phase == BackupPhase.Succeeded
-                ? DumpLoads.Complete(state, _draft, loading, now)
-                : DumpLoads.Undo(state, _draft, loading, now);
+                ? DumpLoads.Complete(state, _volumes, loading, now)
+                : DumpLoads.Undo(state, _volumes, loading, now);
         foreach (var copy in Runs.SelectMany(r => CopiesOf(r).Where(copy => IsHeldBy(copy, r))).ToArray())
-            VolumeHolds.Release(_draft, copy);
+            VolumeHolds.Release(_volumes, copy);
         return Enter(phase, runs.Select(entry => WithOutcome(entry, hasFailed: phase == BackupPhase.Failed)))
             .AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
     }
@@ -423,7 +423,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> runs)
     {
-        return [.. runs.Select(ChangeOf), .. _draft.Changes];
+        return [.. runs.Select(ChangeOf), .. _volumes.Changes];
 
         Change ChangeOf(BackupRun next)
         {

@@ -27,7 +27,7 @@ public sealed class SnapshotHistory
             var failures = catalog.BackupsOf(ns, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
             foreach (var snapshot in snapshots)
             {
-                _bySet[(volume, SnapshotNames.SetOf(snapshot))] = snapshot;
+                _bySet[(volume, SnapshotNames.GroupOf(snapshot))] = snapshot;
                 if (failures.Any(run => SnapshotNames.BelongsTo(snapshot, run)))
                     _failed.Add(snapshot.Id);
             }
@@ -46,22 +46,22 @@ public sealed class SnapshotHistory
     public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
     /// <returns>the partner's snapshot in the same set; null if it is missing</returns>
-    public ResticSnapshot? Match(ResticSnapshot snapshot, string partner) =>
-        SnapshotNames.SetOf(snapshot) is { } set ? _bySet.GetValueOrDefault((partner, set)) : null;
+    public ResticSnapshot? PartnerSnapshotOf(ResticSnapshot snapshot, string partner) =>
+        SnapshotNames.GroupOf(snapshot) is { } set ? _bySet.GetValueOrDefault((partner, set)) : null;
 
     /// <returns>why it is not restored by default, as the rest of "snapshot ID ..."; null if it is good</returns>
     public string? DefectOf(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id))
             return "is from a backup that failed";
-        if (SnapshotNames.IsUndo(snapshot))
+        if (SnapshotNames.IsSafetySnapshot(snapshot))
             return "was taken just before a restore";
         if (_lineages[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
         // A partner without any snapshot has an unknown or unreadable repository, which is no evidence about a set.
         foreach (var partner in SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
         {
-            if (Match(snapshot, partner) is not { } match)
+            if (PartnerSnapshotOf(snapshot, partner) is not { } match)
                 return $"has no snapshot of volume {partner} from the same stop";
             if (_lineages[partner].IsReplaced(match))
                 return $"was taken after volume {partner} was replaced";
@@ -72,19 +72,19 @@ public sealed class SnapshotHistory
     }
 
     /// <summary>The set is complete, but a volume was replaced or emptied: only a user knows if on purpose.</summary>
-    public bool IsSuspect(string volume, ResticSnapshot snapshot)
+    public bool IsAfterDataLoss(string volume, ResticSnapshot snapshot)
     {
-        if (_failed.Contains(snapshot.Id) || SnapshotNames.IsUndo(snapshot))
+        if (_failed.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
             return false;
         var partners = SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return partners.All(partner => Match(snapshot, partner) is not null) && DefectOf(volume, snapshot) is not null;
+        return partners.All(partner => PartnerSnapshotOf(snapshot, partner) is not null) && DefectOf(volume, snapshot) is not null;
     }
 
     /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
     public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
     [
         .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
-            (name == volume ? snapshot : Match(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
+            (name == volume ? snapshot : PartnerSnapshotOf(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
     ];
 
     /// <returns>the newest good snapshot, preferably of this cluster or one it was restored from; else null</returns>

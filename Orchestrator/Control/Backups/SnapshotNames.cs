@@ -21,11 +21,11 @@ public static class SnapshotNames
     private const string ReplacesPrefix = "replaces=";
     private const string PartnerPrefix = "with=";
     private const string AcceptedTag = "accepted";
-    private const string UndoTag = "before-restore";
+    private const string SafetySnapshotTag = "before-restore";
     private const string ImagePrefix = "image=";
 
     /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
-    private const string SetPrefix = "set=";
+    private const string GroupPrefix = "set=";
 
     private const int LineageLength = 16;
 
@@ -46,10 +46,10 @@ public static class SnapshotNames
     public static string ImageTag(string image) => ImagePrefix + image.Split(':')[^1];
 
     /// <summary>Tags a safety snapshot, taken before a dump is loaded. It is never restored by default.</summary>
-    public static ImmutableArray<string> UndoTagsOf(Cluster cluster, Volume copy) =>
-        [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage, UndoTag];
+    public static ImmutableArray<string> SafetySnapshotTagsOf(Cluster cluster, Volume copy) =>
+        [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage, SafetySnapshotTag];
 
-    public static bool IsUndo(ResticSnapshot snapshot) => snapshot.Tags.Contains(UndoTag);
+    public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
 
     /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
     /// <param name="copy">the saved volume on its node; null for the cluster state</param>
@@ -63,7 +63,7 @@ public static class SnapshotNames
         if (run.AcceptsData)
             tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
-            tags.Add($"{SetPrefix}{run.Group}/{runs.Length}");
+            tags.Add($"{GroupPrefix}{run.Group}/{runs.Length}");
         return [.. tags, .. runs.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
     }
 
@@ -87,14 +87,14 @@ public static class SnapshotNames
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 
     /// <returns>equal for the snapshots of one stop; null for a volume that was saved alone</returns>
-    public static string? SetOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SetPrefix).FirstOrDefault();
+    public static string? GroupOf(ResticSnapshot snapshot) => ValuesOf(snapshot, GroupPrefix).FirstOrDefault();
 
     /// <summary>The volume names have no namespace prefix.</summary>
     public static IEnumerable<string> PartnersOf(ResticSnapshot snapshot) => ValuesOf(snapshot, PartnerPrefix);
 
     /// <summary>The group's size exceeds the partner tags, so an old agent has truncated the list.</summary>
     public static bool HasUnlistedPartners(ResticSnapshot snapshot) =>
-        SetOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
+        GroupOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 
     public static string KindOf(BackupRun run) => run.IsCluster ? Cluster : run.Settings.Consistency switch
     {

@@ -15,7 +15,7 @@ internal sealed class SnapshotRetention(
 
     /// <summary>This cluster's own, oldest first. Snapshots taken together are kept while any one is kept.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
-        history.IsOwn(snapshot) && !KeptBy(volume).Contains(snapshot.Id)
+        history.IsOwn(snapshot) && !KeptIdsOf(volume).Contains(snapshot.Id)
         && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
 
     /// <summary>As <c>restic forget</c>: the newest snapshot of each of the last periods that have one.</summary>
@@ -41,10 +41,10 @@ internal sealed class SnapshotRetention(
             return false;
         // If the partner's snapshots could not be listed, assume that it is needed.
         return history.ListingOf(partner) is not { Result.Error: "" }
-            || (history.Match(snapshot, partner) is { } match && KeptBy(partner).Contains(match.Id));
+            || (history.PartnerSnapshotOf(snapshot, partner) is { } match && KeptIdsOf(partner).Contains(match.Id));
     }
 
-    private HashSet<string> KeptBy(string volume)
+    private HashSet<string> KeptIdsOf(string volume)
     {
         if (_kept.TryGetValue(volume, out var kept))
             return kept;

@@ -33,7 +33,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
 
     private readonly BackupCatalog _catalog = new(state);
-    private readonly BackupRun[] _runs = RunGroups.RunsOf(state, run);
+    private readonly BackupRun[] _groupRuns = RunGroups.RunsOf(state, run);
     private readonly List<VolumeSnapshots> _listings = [];
 
     /// <summary>Valid after <see cref="Calls"/> has ended.</summary>
@@ -95,7 +95,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     {
         var request = Request(operation, run.IsRestore ? run.Source : run.Volume) with
         {
-            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _runs),
+            Tags = run.IsRestore ? [] : SnapshotNames.TagsOf(run, state.Cluster!, copy, _groupRuns),
             Snapshot = run.IsRestore ? run.Snapshot : run.Parent,
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
@@ -109,7 +109,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return run.IsCluster ? request with { Tags = [.. request.Tags, .. ImageTags()] } : request;
     }
 
-    private IEnumerable<string> ImageTags() => ImageCatalog.Current(state).Select(SnapshotNames.ImageTag).Distinct();
+    private IEnumerable<string> ImageTags() => ImageCatalog.CurrentImages(state).Select(SnapshotNames.ImageTag).Distinct();
 
     /// <returns>null if the volume has no dump command</returns>
     private StepCall? UndoCall(Volume copy)
@@ -118,7 +118,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             return null;
         var request = Request(ResticOperation.BackUpStream, run.Volume) with
         {
-            Tags = SnapshotNames.UndoTagsOf(state.Cluster!, copy), FileName = SnapshotNames.FileOf(run),
+            Tags = SnapshotNames.SafetySnapshotTagsOf(state.Cluster!, copy), FileName = SnapshotNames.FileOf(run),
         };
         return new StepCall(settings.Repository, request) { UndoSettings = settings };
     }
@@ -139,7 +139,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <summary>Sequential, because two concurrent initializations would damage a repository.</summary>
     private IEnumerable<StepCall> ListGroup(ResticOperation operation)
     {
-        foreach (var member in _runs)
+        foreach (var member in _groupRuns)
         {
             var volume = run.IsRestore ? member.Source : member.Volume;
             var call = new StepCall(member.Settings.Repository, Request(operation, volume));
@@ -180,15 +180,15 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     private IEnumerable<StepCall> Prune()
     {
-        if (!_runs.All(member => BackupPlanner.MayPrune(state, member)))
+        if (!_groupRuns.All(member => BackupPlanner.MayPrune(state, member)))
             throw StorageException.Conflict("a restore is reading the repository");
         // Snapshots are listed only to apply a retention, or to detect that a volume has become empty.
-        if (_runs.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
+        if (_groupRuns.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
             foreach (var call in ListGroup(ResticOperation.List).Concat(ListPartners()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
         var retention = new SnapshotRetention(history, volume => SettingsOf(volume)?.Retention, run.PhaseStartedAt);
-        foreach (var member in _runs)
+        foreach (var member in _groupRuns)
         {
             var call = new StepCall(member.Settings.Repository, PruneRequest(member, retention));
             yield return call;
@@ -197,7 +197,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    private BackupSettings? SettingsOf(string volume) => Array.Find(_runs, member => member.Volume == volume)?.Settings
+    private BackupSettings? SettingsOf(string volume) => Array.Find(_groupRuns, member => member.Volume == volume)?.Settings
         ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings;
 
     /// <summary>Reports the removed snapshots, and warns if the new snapshot shows a wiped volume.</summary>

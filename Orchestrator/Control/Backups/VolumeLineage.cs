@@ -41,13 +41,13 @@ public sealed class VolumeLineage
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
     private void MarkEmptied()
     {
-        var (hadFiles, hasRelated) = (false, _snapshots.Any(IsRelated));
+        var (hadFiles, hasRelated) = (false, _snapshots.Any(IsOwnOrAncestors));
         // An acceptance by an unrelated cluster, such as a restore rehearsal, does not apply to this cluster's data.
         foreach (var snapshot in _snapshots.Where(s => !IsReplaced(s)))
         {
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
-            else if (SnapshotNames.IsAccepted(snapshot) && (IsRelated(snapshot) || !hasRelated))
+            else if (SnapshotNames.IsAccepted(snapshot) && (IsOwnOrAncestors(snapshot) || !hasRelated))
                 hadFiles = false;
             else if (hadFiles)
                 _emptied.Add(snapshot.Id);
@@ -64,8 +64,8 @@ public sealed class VolumeLineage
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
     /// <summary>A restore adopts a replaced snapshot's lineage, unless it was saved only to undo a restore.</summary>
-    public string AfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageOf(
-        IsReplaced(snapshot) && !SnapshotNames.IsUndo(snapshot) ? snapshot : LastAccepted ?? snapshot);
+    public string LineageAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageOf(
+        IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
     /// <summary>The lineage of the accepted data. If the copy has another one, the volume was replaced.</summary>
     public string AcceptedLineage(Volume copy, BackupRepository repository)
@@ -82,12 +82,12 @@ public sealed class VolumeLineage
     }
 
     /// <summary>Taken by this cluster, or by one that it was restored from.</summary>
-    private bool IsRelated(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
+    private bool IsOwnOrAncestors(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
     /// <summary>Whether the volume still has the data of this snapshot, judged by the last run, else by age.</summary>
     private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
     {
-        if (!IsRelated(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
+        if (!IsOwnOrAncestors(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
             return false;
         return _succeededRuns is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
     }
@@ -106,7 +106,7 @@ public sealed class VolumeLineage
     /// <summary>Old runs are pruned, so if the volume is still the replacement, all its snapshots count.</summary>
     private IEnumerable<ResticSnapshot> TakenOfReplacement() =>
         _copy is { Origin: "" } copy && _succeededRuns[^1].Lineage != copy.Lineage
-            ? Untagged.Where(s => IsRelated(s) && s.Time > copy.Meta.CreatedAt)
+            ? Untagged.Where(s => IsOwnOrAncestors(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
     /// <summary>A later backup's tag, or a restored volume, names the last accepted snapshot before it.</summary>

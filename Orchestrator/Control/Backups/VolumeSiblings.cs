@@ -18,10 +18,10 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         [.. state.Services.Values.Where(service => service.Namespace == ns && service.Spec.Template.HasMounts())];
 
     /// <summary>The services whose current spec mounts the volume.</summary>
-    public IEnumerable<Service> ServicesOf(string volume) => SlotsOf(volume).Select(slot => slot.Service).Distinct();
+    public IEnumerable<Service> ServicesOf(string volume) => SlotsMounting(volume).Select(slot => slot.Service).Distinct();
 
     /// <summary>The other volumes that those specs mount with it, read-only ones included.</summary>
-    public IEnumerable<string> MountedWith(string volume) => SlotsOf(volume).SelectMany(slot => slot.Mounts)
+    public IEnumerable<string> MountedWith(string volume) => SlotsMounting(volume).SelectMany(slot => slot.Mounts)
         .Select(mount => EngineNames.DisplayName(mount.Name)).Except([volume]);
 
     /// <summary>The other local volumes of the tasks that write to this one.</summary>
@@ -30,7 +30,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         var ofTasks = BackupCatalog.ActiveCopies(state, ns, volume)
             .Where(copy => state.Node(copy.NodeId) is { IsDown: false })
             .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).Select(task => VolumeMounts.Of(state, task));
-        var ofSpecs = SlotsOf(volume).Select(slot => slot.Mounts);
+        var ofSpecs = SlotsMounting(volume).Select(slot => slot.Mounts);
         return ofTasks.Concat(ofSpecs).Select(WritableNames).Where(names => names.Contains(volume))
             .SelectMany(names => names).Concat(FormerSiblingsOf(volume))
             .Where(name => name != volume).Distinct().Order(StringComparer.Ordinal);
@@ -55,7 +55,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     /// <summary>The volumes of a removed service still belong together: it may be deployed again.</summary>
     private IEnumerable<string> FormerSiblingsOf(string volume)
     {
-        if (SlotsOf(volume).Any())
+        if (SlotsMounting(volume).Any())
             return [];
         var ofSlots = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => state.VolumesOn(copy.NodeId)
             .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any()));
@@ -63,7 +63,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         var last = _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
         var ofLastRun = last is null ? [] : RunGroups.RunsOf(state, last);
         return ofSlots.Select(copy => copy.DisplayName).Union(ofLastRun.Select(run => run.Volume))
-            .Where(other => !SlotsOf(other).Any());
+            .Where(other => !SlotsMounting(other).Any());
     }
 
     private static string[] WritableNames(ImmutableArray<VolumeMount> mounts) => mounts
@@ -71,7 +71,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         .Select(entry => EngineNames.DisplayName(entry.Name)).ToArray();
 
     /// <summary>The slots (replicas) whose spec mounts the volume, each with all its mounts.</summary>
-    private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsOf(string volume)
+    private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsMounting(string volume)
     {
         var (name, slots) = (EngineNames.Of(ns, volume), CandidateSlots(volume));
         return from service in Services

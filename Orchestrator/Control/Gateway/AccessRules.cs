@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Gateway;
 /// </summary>
 internal static class AccessRules
 {
-    private static readonly ServiceOption[] Rules =
+    private static readonly ServiceOption[] AccessOptions =
         [GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, RouteOptions.ForwardAuth];
 
     private static readonly ServiceOption[] ForwardAuthOptions = [RouteOptions.AuthHeaders, RouteOptions.SignIn];
@@ -25,7 +25,7 @@ internal static class AccessRules
     {
         if (!GatewayOptions.Domains.IsSet(spec) || !GatewayOptions.Domains.IsSet(earlier))
             return spec;
-        foreach (var option in Rules)
+        foreach (var option in AccessOptions)
         {
             var merged = MergeOption(spec, earlier, option, prefersEarlier);
             if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec)) // its settings come with it

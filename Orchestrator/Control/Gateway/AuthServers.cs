@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Gateway;
 /// </summary>
 public static class AuthServers
 {
-    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, Link>> LinksByServer = [];
+    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer = [];
 
     /// <returns>the server, or why it cannot be used</returns>
     public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)
@@ -63,11 +63,11 @@ public static class AuthServers
         where service is null || !ShareNetwork(state.Unscoped, desired, service)
         select $"--domain-forward-auth: {Resolve(state, desired, address).Problem}").FirstOrDefault();
 
-    public static bool IsServer(StateSnapshot state, ServiceId id) => LinksOf(state).Contains(id);
+    public static bool IsServer(StateSnapshot state, ServiceId id) => ReferencesOf(state).Contains(id);
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> SitesOf(StateSnapshot state, ServiceId server) =>
-        LinksOf(state)[server].Where(link => !link.IsFromOldSpec).Select(link => link.Site).Distinct()
+        ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site).Distinct()
             .Select(id => state.Unscoped.Service(id)!);
 
     /// <summary>The ids of the site and the server of each address that resolves differently after a change.</summary>
@@ -79,27 +79,27 @@ public static class AuthServers
             && ReferenceEquals(before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames)))
         {
             // Most changes concern tasks, and need not resolve the addresses again.
-            LinksByServer.TryAdd(after, LinksOf(before));
+            ReferencesByServer.TryAdd(after, ReferencesOf(before));
             return [];
         }
-        var changed = LinksOf(before).SelectMany(links => links).ToHashSet();
-        changed.SymmetricExceptWith(LinksOf(after).SelectMany(links => links));
-        return changed.SelectMany(link => new[] { link.Site.Value, link.Server.Service.Value });
+        var changed = ReferencesOf(before).SelectMany(links => links).ToHashSet();
+        changed.SymmetricExceptWith(ReferencesOf(after).SelectMany(links => links));
+        return changed.SelectMany(reference => new[] { reference.Site.Value, reference.Server.Service.Value });
     }
 
-    private static ILookup<ServiceId, Link> LinksOf(StateSnapshot snapshot) =>
-        LinksByServer.GetValue(snapshot.Unscoped, static state => (
+    private static ILookup<ServiceId, AuthReference> ReferencesOf(StateSnapshot snapshot) =>
+        ReferencesByServer.GetValue(snapshot.Unscoped, static state => (
             from site in SitesIn(state)
             let current = GatewayOptions.AuthAddressesOf(site.Spec.Labels).ToList()
             from address in current.Union(OldSpecAddressesOf(state, site))
             let server = Resolve(state, site, address).Server
             where server is not null
-            select new Link(site.Id, address.Url, server, !current.Contains(address)))
-            .ToLookup(link => link.Server.Service));
+            select new AuthReference(site.Id, address.Url, server, !current.Contains(address)))
+            .ToLookup(reference => reference.Server.Service));
 
     private static IEnumerable<Service> SitesIn(StateSnapshot state) => RouteClaims
-        .Owners(state, RouteClaims.OnForwardAuth)
-        .UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), service => service.Id);
+        .ServicesWithPrefix(state, RouteClaims.OnForwardAuth)
+        .UnionBy(RouteClaims.ServicesWithPrefix(state, RouteClaims.OnEarlierRules), service => service.Id);
 
     /// <summary>Addresses of old specs, which apply during an update. Ignores tasks, as the cache must.</summary>
     private static IEnumerable<AuthAddress> OldSpecAddressesOf(StateSnapshot state, Service site) =>
@@ -133,5 +133,5 @@ public static class AuthServers
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
     /// <param name="IsFromOldSpec">only an old spec has the address; see <see cref="ServedSpecs"/></param>
-    private sealed record Link(ServiceId Site, string Url, AuthServer Server, bool IsFromOldSpec);
+    private sealed record AuthReference(ServiceId Site, string Url, AuthServer Server, bool IsFromOldSpec);
 }

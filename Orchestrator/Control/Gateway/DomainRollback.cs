@@ -11,46 +11,46 @@ namespace Orchestrator.Control.Gateway;
 internal static class DomainRollback
 {
     /// <param name="merged">the current spec with the template of that revision</param>
-    public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision tasks, ServiceSpec merged)
+    public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision restoredRevision, ServiceSpec merged)
     {
-        if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsPolicy(label)))
+        if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsNetworkPolicy(label)))
             return merged;
         // Labels can change without new tasks, so several revisions share the restored template. The newest applies.
-        var template = TemplateIdentity.Canonical(tasks.Spec);
-        var last = state.RevisionsOf(tasks.ServiceId)
+        var template = TemplateIdentity.Canonical(restoredRevision.Spec);
+        var earlierSpec = state.RevisionsOf(restoredRevision.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
-        var routed = ServedSpecs.LastOf(state, tasks.ServiceId, tasks.Number);
-        var adjusted = WithPorts(merged, routed);
-        if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(tasks.ServiceId) is { } service)
-            adjusted = EarlierPaths.WithPrefixes(EarlierPaths.WithRoutes(state, service, adjusted, routed), routed);
-        adjusted = AccessRules.Restore(adjusted, routed);
+        var earlierSpecWithDomains = ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
+        var adjusted = WithPorts(merged, earlierSpecWithDomains);
+        if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(restoredRevision.ServiceId) is { } service)
+            adjusted = EarlierPaths.WithStripPrefixOf(EarlierPaths.WithRoutes(state, service, adjusted, earlierSpecWithDomains), earlierSpecWithDomains);
+        adjusted = AccessRules.Restore(adjusted, earlierSpecWithDomains);
         // Keep as many current options as possible: each step restores more only if the result still cannot work.
-        if (!ProxyOptionsWork(state, adjusted, last))
-            adjusted = RestoreLabels(merged, last, GatewayRules.DependsOnProxy);
-        if (PolicyWorks(state, adjusted))
+        if (!ProxyOptionsWork(state, adjusted, earlierSpec))
+            adjusted = RestoreLabels(merged, earlierSpec, GatewayRules.DependsOnProxy);
+        if (NetworkPolicyWorks(state, adjusted))
             return adjusted;
-        adjusted = RestoreLabels(adjusted, last, IsPolicy);
+        adjusted = RestoreLabels(adjusted, earlierSpec, IsNetworkPolicy);
         // The earlier policy may have had a network only through a domain.
-        return PolicyWorks(state, adjusted) ? adjusted : RestoreLabels(adjusted, last, GatewayRules.DependsOnProxy);
+        return NetworkPolicyWorks(state, adjusted) ? adjusted : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
     }
 
     /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
-    private static ServiceSpec WithPorts(ServiceSpec spec, ServiceSpec last)
+    private static ServiceSpec WithPorts(ServiceSpec spec, ServiceSpec earlierSpec)
     {
-        var hasDomains = GatewayOptions.Domains.IsSet(last) && GatewayOptions.Domains.IsSet(spec);
-        if (hasDomains || (HttpOptions.Ports.IsSet(last) && HttpOptions.Ports.IsSet(spec)))
-            spec = RestoreLabels(spec, last, label => label == HttpOptions.Ports.Label);
+        var hasDomains = GatewayOptions.Domains.IsSet(earlierSpec) && GatewayOptions.Domains.IsSet(spec);
+        if (hasDomains || (HttpOptions.Ports.IsSet(earlierSpec) && HttpOptions.Ports.IsSet(spec)))
+            spec = RestoreLabels(spec, earlierSpec, label => label == HttpOptions.Ports.Label);
         if (!hasDomains)
             return spec;
         spec = RestoreLabels(
-            spec, last, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
-        return WithRoutePorts(WithScopedBackendTls(spec, last), last);
+            spec, earlierSpec, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
+        return WithRoutePorts(WithScopedBackendTls(spec, earlierSpec), earlierSpec);
     }
 
     /// <summary>Scoped options apply to a single host or path.</summary>
-    private static ServiceSpec WithScopedBackendTls(ServiceSpec spec, ServiceSpec last)
+    private static ServiceSpec WithScopedBackendTls(ServiceSpec spec, ServiceSpec earlierSpec)
     {
-        var (current, earlier) = (RouteOptions.Scoped.Of(spec), RouteOptions.Scoped.Of(last));
+        var (current, earlier) = (RouteOptions.Scoped.Of(spec), RouteOptions.Scoped.Of(earlierSpec));
         return current.Any(IsBackendTls) || earlier.Any(IsBackendTls)
             ? ScopedOptions.WithItems(spec, current.RemoveAll(IsBackendTls).Concat(earlier.Where(IsBackendTls)))
             : spec;
@@ -59,17 +59,17 @@ internal static class DomainRollback
     }
 
     /// <summary>Gives each route (<c>HOST/PATH=PORT</c>) the port that it, or its counterpart, had before.</summary>
-    private static ServiceSpec WithRoutePorts(ServiceSpec spec, ServiceSpec last)
+    private static ServiceSpec WithRoutePorts(ServiceSpec spec, ServiceSpec earlierSpec)
     {
         var domains = GatewayOptions.Domains;
-        var earlier = ItemsOf(last).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
+        var earlier = ItemsOf(earlierSpec).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
         var routes = ItemsOf(spec);
         var restored = Array.ConvertAll(
             routes, item => earlier[domains.Type.ItemKey!(item)].FirstOrDefault() ?? WithEarlierPort(item));
         if (restored.SequenceEqual(routes))
             return spec;
-        return restored.SequenceEqual(ItemsOf(last))
-            ? RestoreLabels(spec, last, label => label == domains.Label)
+        return restored.SequenceEqual(ItemsOf(earlierSpec))
+            ? RestoreLabels(spec, earlierSpec, label => label == domains.Label)
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
         string[] ItemsOf(ServiceSpec source) => OptionTypes.SplitItems(domains.TextIn(source)!, allowsCommas: false);
@@ -78,24 +78,24 @@ internal static class DomainRollback
         {
             var (name, all) = (domains.Type.ItemKey!(item), domains.Of(spec));
             if (all.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
-                || TargetPorts.Counterpart(added, all, domains.Of(last)) is not { } old || old.Port == added.Port)
+                || TargetPorts.EarlierRouteOf(added, all, domains.Of(earlierSpec)) is not { } old || old.Port == added.Port)
                 return item;
             return old.Port > 0 ? $"{name}={old.Port}" : name;
         }
     }
 
     /// <summary>The proxy options are valid, and do not add the ingress network to tasks that lacked it.</summary>
-    private static bool ProxyOptionsWork(StateSnapshot state, ServiceSpec spec, ServiceSpec last) =>
+    private static bool ProxyOptionsWork(StateSnapshot state, ServiceSpec spec, ServiceSpec earlierSpec) =>
         GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
-        && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(last));
+        && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(earlierSpec));
 
     /// <summary>A node enforces network policies in its overlay router, so the tasks may use only overlays.</summary>
-    private static bool PolicyWorks(StateSnapshot state, ServiceSpec spec) =>
+    private static bool NetworkPolicyWorks(StateSnapshot state, ServiceSpec spec) =>
         !OptionRules.Active(spec).Any(NetworkPolicyOptions.All.Contains)
         || (state.NetworksOf(spec) is { IsEmpty: false } overlays
             && spec.Template.Networks.All(joined => overlays.Any(network => network.Id.Value == joined.Network)));
 
-    private static bool IsPolicy(string label) =>
+    private static bool IsNetworkPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);
 
     private static ServiceSpec RestoreLabels(

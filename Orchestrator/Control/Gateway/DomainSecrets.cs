@@ -15,8 +15,8 @@ public static class DomainSecrets
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) => file switch
     {
         { IsReplaced: true } => [],
-        Secret => RouteClaims.Owners(state, RouteIndex.OnSecret(file.Namespace, file.Name)),
-        _ => RouteClaims.Owners(state, RouteClaims.OnConfig(file.Namespace, file.Name)),
+        Secret => RouteClaims.ServicesWithPrefix(state, RouteIndex.OnSecret(file.Namespace, file.Name)),
+        _ => RouteClaims.ServicesWithPrefix(state, RouteClaims.OnConfig(file.Namespace, file.Name)),
     };
 
     /// <returns>why an htpasswd file that the old spec did not name cannot be used, or null</returns>

@@ -25,13 +25,13 @@ internal static class EarlierPaths
         // A route has the port of the newest tasks. The ports of older tasks are looked up by the route's name.
         HttpRoute WithNewPort(HttpRoute route) => route with
         {
-            Port = TargetPorts.Counterpart(route, GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec))
+            Port = TargetPorts.EarlierRouteOf(route, GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec))
                 ?.Port ?? route.Port,
         };
     }
 
     /// <summary>Restores the earlier strip-prefix option, both the service's and the overrides of its routes.</summary>
-    public static ServiceSpec WithPrefixes(ServiceSpec spec, ServiceSpec earlier)
+    public static ServiceSpec WithStripPrefixOf(ServiceSpec spec, ServiceSpec earlier)
     {
         var option = GatewayOptions.StripPrefix;
         var overrides = RouteOptions.Scoped.Of(spec);

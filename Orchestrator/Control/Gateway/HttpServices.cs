@@ -39,7 +39,7 @@ public static class HttpServices
             IsAuthServer = isAuthServer,
             Split = CanarySplit.Of(state, service),
             LogsRequests = HttpOptions.AccessLog.Of(spec),
-            Hold = ActivationOptions.HoldOf(spec, PlannedOutages.Interrupts(state, service)),
+            Hold = ActivationOptions.HoldPolicyOf(spec, PlannedOutages.Interrupts(state, service)),
         };
     }
 

@@ -13,7 +13,7 @@ namespace Orchestrator.Control.Gateway;
 public static class PlannedOutages
 {
     public static bool Interrupts(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
-        task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsWorthAwaiting(state, service, task)));
+        task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && MayServeSoon(state, service, task)));
 
     /// <summary>
     /// Whether TCP connections are queued too. Only the client's timeout ends that wait, so an unschedulable successor
@@ -22,16 +22,16 @@ public static class PlannedOutages
     /// </summary>
     public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingSuccessor(task)
-            && task.Status.State != TaskState.Running && IsWorthAwaiting(state, service, task)
-            && (!IsUnplaceable(task) || service.UpdateStatus is { IsInProgress: true }));
+            && task.Status.State != TaskState.Running && MayServeSoon(state, service, task)
+            && (!IsUnschedulable(task) || service.UpdateStatus is { IsInProgress: true }));
 
     /// <summary>Whether a change of a task can change the results above.</summary>
     public static bool IsRelevantChange(ServiceTask before, ServiceTask after) =>
         IsSuspendedOrResumed(before) != IsSuspendedOrResumed(after)
         || IsStartingSuccessor(before) != IsStartingSuccessor(after)
-        || (IsStartingSuccessor(after) && IsUnplaceable(before) != IsUnplaceable(after));
+        || (IsStartingSuccessor(after) && IsUnschedulable(before) != IsUnschedulable(after));
 
-    private static bool IsUnplaceable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
+    private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
     /// <summary>A resumed task can count as ready before it listens again, and no status reports that moment.</summary>
     private static bool IsSuspendedOrResumed(ServiceTask task) =>
@@ -48,7 +48,7 @@ public static class PlannedOutages
     }
 
     /// <summary>False if the successor has ended for good, or still has no node after its predecessor's loss.</summary>
-    private static bool IsWorthAwaiting(StateSnapshot state, Service service, ServiceTask successor)
+    private static bool MayServeSoon(StateSnapshot state, Service service, ServiceTask successor)
     {
         // A slow program counts as running before it listens. Nodes report listening ports only for HTTP ingress.
         if (successor.Status.State == TaskState.Running)

@@ -27,7 +27,7 @@ public static class RouteAdmission
         if (GatewayOptions.Domains.IsSet(spec) && !RouteIndex.HasRoutes(state)
             && GatewayNodes.HostPortConflict(state, gateway, state.Nodes.Values) is { } taken)
             return new(taken, IsConflict: true);
-        return RouteIndex.IsAffected(old, service, gateway) ? CheckRoutes(state, service) : null;
+        return RouteIndex.NeedsConflictCheck(old, service, gateway) ? CheckRoutes(state, service) : null;
     }
 
     /// <summary>Checks a stored service: version 0.2 and earlier stored these labels without validation.</summary>
@@ -44,7 +44,7 @@ public static class RouteAdmission
             : PortProblem(state, spec);
 
     /// <returns>why the gateway cannot use these ports and nodes, or null</returns>
-    public static string? PlacementConflict(StateSnapshot state, GatewayPlacement gateway)
+    public static string? GatewayPlacementConflict(StateSnapshot state, GatewayPlacement gateway)
     {
         if (!RouteIndex.HasRoutes(state))
             return null;

@@ -17,7 +17,7 @@ public static class RouteTakeovers
     /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
     public static IEnumerable<Change> Release(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        var labels = service.Spec.Labels.RemoveRange(OptionsOf(service.Spec).Keys);
+        var labels = service.Spec.Labels.RemoveRange(ProxyLabelsOf(service.Spec).Keys);
         var next = service with { Spec = service.Spec with { Labels = labels } };
         return Revisions.AddNext(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
@@ -64,7 +64,7 @@ public static class RouteTakeovers
         return new FormerRoutes
         {
             Routes = [.. kept.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r)],
-            Labels = OptionsOf(old.Spec), Covered = covered, IsPruned = isPruned,
+            Labels = ProxyLabelsOf(old.Spec), Covered = covered, IsPruned = isPruned,
         };
     }
 
@@ -109,7 +109,7 @@ public static class RouteTakeovers
         var routes = GatewayOptions.RoutesOf(spec).ExceptBy(service.PendingRoutes, GatewayOptions.NameOf).ToList();
         if (former.Count == 0 && !CoversPendingRoute(state, service))
             return WithRoutes(spec, routes);
-        var labels = spec.Labels.RemoveRange(OptionsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
+        var labels = spec.Labels.RemoveRange(ProxyLabelsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
         var earlier = spec with { Labels = labels };
         // A service that still has domains uses its new options, but no earlier access rule is lifted yet.
         return GatewayOptions.Domains.IsSet(spec)
@@ -124,13 +124,13 @@ public static class RouteTakeovers
         DateTimeOffset? wakeAt = null;
         foreach (var service in new StackObjects(context.State, stack).Services)
         {
-            if (service.FormerRoutes is not null && EndOfFormerRoutes(context, service) is { IsEmpty: false } end)
+            if (service.FormerRoutes is not null && ClearOrRestoreFormer(context, service) is { IsEmpty: false } end)
                 return new(end, null);
             if (service.PendingRoutes.IsEmpty || Revisions.WasRolledBack(service))
                 continue;
             var rollout = new ServiceRollout(context, service, DateTimeOffset.MinValue);
             var status = rollout.Decide();
-            if (status.Stage == RolloutStage.Ready && Listens(rollout))
+            if (status.Stage == RolloutStage.Ready && AllTasksListen(rollout))
                 return new([Change.Update(service with { PendingRoutes = [] })], null);
             wakeAt = new[] { wakeAt, status.WakeAt }.Min();
         }
@@ -141,7 +141,7 @@ public static class RouteTakeovers
     internal static RolloutStatus StatusOf(ServiceRollout rollout, DateTimeOffset now)
     {
         var route = rollout.Service.PendingRoutes[0];
-        if (Listens(rollout))
+        if (AllTasksListen(rollout))
             return new(RolloutStage.Pending, $"taking over {route}");
         var deadline = rollout.Tasks.Max(task => task.RunningSince ?? task.Meta.CreatedAt)
             + ServiceOptions.UpdateDeadline.Of(rollout.Service.Spec);
@@ -168,7 +168,7 @@ public static class RouteTakeovers
     public static string PathOf(string name) => name[HostOf(name).Length..];
 
     /// <summary>A program without a health check counts as running before it listens.</summary>
-    private static bool Listens(ServiceRollout rollout) => rollout.Tasks
+    private static bool AllTasksListen(ServiceRollout rollout) => rollout.Tasks
         .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
     /// <summary>Former routes still served: pending at their new owner, or unowned if it has no domains left.</summary>
@@ -183,7 +183,7 @@ public static class RouteTakeovers
 
     /// <summary>Clears the former routes, or restores them if the new owner was removed before it took over.</summary>
     /// <returns>empty while a takeover is pending</returns>
-    private static ImmutableArray<Change> EndOfFormerRoutes(ReconcileContext context, Service service)
+    private static ImmutableArray<Change> ClearOrRestoreFormer(ReconcileContext context, Service service)
     {
         var (state, former) = (context.State, service.FormerRoutes!);
         var stillServed = FormerRoutesOf(state, service).ToList();
@@ -206,7 +206,7 @@ public static class RouteTakeovers
         GatewayOptions.RoutesOf(spec).Select(GatewayOptions.NameOf);
 
     /// <summary>The labels that configure the proxy, except those that the service mesh still needs.</summary>
-    private static ImmutableSortedDictionary<string, string> OptionsOf(ServiceSpec spec) => StringMap.Empty.AddRange(
+    private static ImmutableSortedDictionary<string, string> ProxyLabelsOf(ServiceSpec spec) => StringMap.Empty.AddRange(
         spec.Labels.Where(label => HttpOptions.Ports.IsSet(spec)
             ? GatewayOptions.All.Any(option => option.Label == label.Key)
             : GatewayRules.DependsOnProxy(label.Key)));

@@ -16,11 +16,11 @@ public static class ServedSpecs
         if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
             foreach (var revision in EarlierRevisions(state, service))
             {
-                var earlier = LastOf(state, service.Id, revision);
+                var earlier = NewestSpecOf(state, service.Id, revision);
                 spec = AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
                 // Until a new task is ready, path prefixes are stripped as before the update.
-                if (revision == service.UpdateStatus?.From && !ServesCurrentVersion(state, service))
-                    spec = EarlierPaths.WithPrefixes(spec, earlier);
+                if (revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service))
+                    spec = EarlierPaths.WithStripPrefixOf(spec, earlier);
             }
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
@@ -29,7 +29,7 @@ public static class ServedSpecs
     /// The newest spec with this revision's task template: a change of options alone applies to running tasks at once.
     /// A spec without domains is skipped, because its tasks may still serve earlier routes.
     /// </summary>
-    public static ServiceSpec LastOf(StateSnapshot state, ServiceId service, ulong revision)
+    public static ServiceSpec NewestSpecOf(StateSnapshot state, ServiceId service, ulong revision)
     {
         var original = state.Revision(service, revision)!.Spec;
         var specs = state.RevisionsOf(service).Select(other => other.Spec)
@@ -37,7 +37,7 @@ public static class ServedSpecs
         return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
     }
 
-    private static bool ServesCurrentVersion(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
+    private static bool HasServingCurrentTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
         .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing);
 
     /// <summary>The revisions that requests may still reach, newest first.</summary>
@@ -48,7 +48,7 @@ public static class ServedSpecs
             .ToHashSet();
         // Requests that are queued during an unfinished update may still reach the version before it.
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
-            && state.Revision(service.Id, from) is not null && !ServesCurrentVersion(state, service))
+            && state.Revision(service.Id, from) is not null && !HasServingCurrentTask(state, service))
             revisions.Add(from);
         if (service.FormerRoutes is null) // otherwise the current tasks still serve routes that are moving away
             revisions.Remove(service.TemplateRevision);

@@ -67,8 +67,8 @@ public static class TargetPorts
     /// <returns>0 if the spec does not determine the port</returns>
     public static int Declared(ServiceSpec spec) =>
         GatewayOptions.Port.Of(spec)
-        ?? Only(HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort))
-        ?? Only((spec.Endpoint?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Tcp)
+        ?? SinglePortOf(HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort))
+        ?? SinglePortOf((spec.Endpoint?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Tcp)
             .Select(port => (int)port.Target))
         ?? 0;
 
@@ -91,7 +91,7 @@ public static class TargetPorts
     /// <summary>The task runs an older revision, whose spec takes precedence over the current one.</summary>
     private static int OfOutdatedTask(StateSnapshot state, Service service, ServiceTask task)
     {
-        var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
+        var earlier = ServedSpecs.NewestSpecOf(state, service.Id, task.Revision);
         int[] candidates =
         [
             Declared(earlier), Detected(state, task), Declared(service.Spec),
@@ -102,23 +102,23 @@ public static class TargetPorts
 
     /// <summary>An update may change a program and its port together, so old tasks keep their ports.</summary>
     /// <returns>overrides for the routes whose current port or TLS setting would be wrong for this task</returns>
-    public static ImmutableArray<RouteTarget> TargetsOf(StateSnapshot state, Service service, ServiceTask task)
+    public static ImmutableArray<RouteTarget> RouteOverridesOf(StateSnapshot state, Service service, ServiceTask task)
     {
         // FormerRoutes are moving to another service. Until it is ready, they keep the ports of an earlier version.
         var hasOnlyCurrentPorts = task.Revision == service.TemplateRevision && service.FormerRoutes is null;
         if (hasOnlyCurrentPorts || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
-        var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
+        var earlier = ServedSpecs.NewestSpecOf(state, service.Id, task.Revision);
         if (!GatewayOptions.Domains.IsSet(earlier) || ReferenceEquals(earlier, service.Spec))
             return [];
         var (routes, earlierRoutes) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(earlier));
-        var inferred = Of(state, service with { Spec = earlier }, task);
+        var earlierInferredPort = Of(state, service with { Spec = earlier }, task);
         var targets = ImmutableArray.CreateBuilder<RouteTarget>();
         foreach (var route in routes)
         {
-            if (Counterpart(route, routes, earlierRoutes) is not { } old)
+            if (EarlierRouteOf(route, routes, earlierRoutes) is not { } old)
                 continue;
-            var (port, usesTls) = (old.Port > 0 ? old.Port : inferred, UsesTls(earlier, old));
+            var (port, usesTls) = (old.Port > 0 ? old.Port : earlierInferredPort, UsesTls(earlier, old));
             var currentPort = route.Port > 0 ? route.Port : Of(state, service, task);
             if (port > 0 && (port != currentPort || usesTls != UsesTls(service.Spec, route)))
                 targets.Add(new() { Host = route.Host, Path = route.Path, Port = port, UsesTls = usesTls });
@@ -134,13 +134,13 @@ public static class TargetPorts
     /// another route with the same port. If both versions have a single port, any earlier route matches.
     /// </summary>
     /// <returns>null if the route adds a port, on which the old tasks may listen too</returns>
-    public static HttpRoute? Counterpart(
+    public static HttpRoute? EarlierRouteOf(
         HttpRoute route, ImmutableArray<HttpRoute> routes, ImmutableArray<HttpRoute> earlier)
     {
         var byName = earlier.ToLookup(GatewayOptions.NameOf);
-        var siblings = routes.Where(other => other.Port == route.Port).ToList();
-        var named = siblings.Prepend(route).SelectMany(other => byName[GatewayOptions.NameOf(other)]).FirstOrDefault();
-        var haveOnePort = siblings.Count == routes.Length && Only(earlier.Select(other => other.Port)) is not null;
+        var samePort = routes.Where(other => other.Port == route.Port).ToList();
+        var named = samePort.Prepend(route).SelectMany(other => byName[GatewayOptions.NameOf(other)]).FirstOrDefault();
+        var haveOnePort = samePort.Count == routes.Length && SinglePortOf(earlier.Select(other => other.Port)) is not null;
         return named ?? (haveOnePort ? earlier[0] : null);
     }
 
@@ -161,8 +161,8 @@ public static class TargetPorts
     {
         null => 0,
         { Exposed: > 0 and var exposed } => exposed,
-        _ => Only(ListeningPorts(state, task)) ?? 0,
+        _ => SinglePortOf(ListeningPorts(state, task)) ?? 0,
     };
 
-    private static int? Only(IEnumerable<int> ports) => ports.Distinct().Take(2).ToArray() is [var only] ? only : null;
+    private static int? SinglePortOf(IEnumerable<int> ports) => ports.Distinct().Take(2).ToArray() is [var only] ? only : null;
 }

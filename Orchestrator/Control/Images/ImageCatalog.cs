@@ -96,7 +96,7 @@ public static class ImageCatalog
     }
 
     /// <summary>The images of the specs in use or kept for rollback, which include those of all tasks.</summary>
-    public static ImmutableArray<string> Needed(StateSnapshot state) =>
+    public static ImmutableArray<string> NeededImages(StateSnapshot state) =>
         [.. new InUse(state).Images().Select(use => use.Image)];
 
     /// <summary>The latest push of each tag that a service uses, even if not deployed yet. Without it, the next
@@ -120,7 +120,7 @@ public static class ImageCatalog
             .SelectMany(service => service.Spec.Template.AllImages(), (service, image) => (service, image))
             .Where(use => PushedReference.IsPushed(use.image));
 
-    public static IEnumerable<string> Current(StateSnapshot state) => CurrentUses(state).Select(use => use.Image);
+    public static IEnumerable<string> CurrentImages(StateSnapshot state) => CurrentUses(state).Select(use => use.Image);
 
     /// <summary>The current images that no available node has, each with a node to restore it to.</summary>
     /// <returns>empty unless the cluster has a backup policy, whose backup may have the images</returns>
@@ -176,7 +176,7 @@ public static class ImageCatalog
     }
 
     /// <summary>Whether to garbage-collect images: the node has disk pressure, or too many (a label each).</summary>
-    public static bool NeedsCollection(Node node)
+    public static bool NeedsGarbageCollection(Node node)
     {
         var labels = node.Description.EngineLabels;
         return node.IsReady && SkipReason(node) is null && (labels.ContainsKey(LabelNames.DiskPressure)

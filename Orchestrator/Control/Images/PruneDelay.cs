@@ -14,7 +14,7 @@ public static class PruneDelay
     /// <returns>zero unless the prune would remove a pushed image that has a tag</returns>
     public static TimeSpan Of(StateSnapshot state)
     {
-        var kept = ImageCatalog.Needed(state).Concat(ImageCatalog.AwaitingDeployment(state))
+        var kept = ImageCatalog.NeededImages(state).Concat(ImageCatalog.AwaitingDeployment(state))
             .Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
         var mayBeDeployed = ImageCatalog.Copies(state).Any(
             copy => copy.Image.TaggedAt > 0 && !kept.Contains(PushedReference.InEngine(copy.Image.Reference)));

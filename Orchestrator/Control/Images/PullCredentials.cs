@@ -29,7 +29,7 @@ public static class PullCredentials
     }
 
     /// <summary>Copies the pull secret's login into the service while version 0.3, which needs it, may lead.</summary>
-    public static Service WithCopy(StateSnapshot state, Service service)
+    public static Service WithLegacyLoginCopy(StateSnapshot state, Service service)
     {
         if (IsCopy(service.RegistryAuth))
             service = service with { RegistryAuth = "" };

@@ -18,7 +18,7 @@ public static class JobRuns
     private const int MaxRuns = 100;
 
     /// <summary>The status of a new job, which runs immediately unless it has a schedule.</summary>
-    public static JobStatus? First(Service service)
+    public static JobStatus? InitialStatus(Service service)
     {
         if (!service.Spec.Mode.IsJob)
             return null;
@@ -79,7 +79,7 @@ public static class JobRuns
         var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
         var next = job with
         {
-            Runs = [.. job.Runs.Select(run => run.IsOpen ? Evaluate(plan, service, run) : run)],
+            Runs = [.. job.Runs.Select(run => run.IsOpen ? EndIfFinished(plan, service, run) : run)],
         };
         if (JobSchedule.TryParse(spec, out var schedule, out _))
             next = StartIfDue(plan, service, schedule, next);
@@ -94,14 +94,14 @@ public static class JobRuns
 
     private static bool HasOutlivedTtl(TaskPlan plan, ServiceSpec spec, JobStatus job) =>
         ServiceOptions.TimeToLive.Of(spec) is { } time && !job.Runs.Any(run => run.IsOpen)
-        && job.Newest is { EndedAt: { } end } && !IsFuture(plan, end + time);
+        && job.Newest is { EndedAt: { } end } && !ScheduleWakeIfFuture(plan, end + time);
 
     /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it blocks.</summary>
     private static bool IsStillNeeded(TaskPlan plan, Service job)
     {
         if (DeploymentLifecycle.IsAwaited(plan.State, job))
         {
-            plan.WakeAt(plan.Now + OneShots.Poll);
+            plan.WakeAt(plan.Now + OneShots.PollInterval);
             return true;
         }
         var awaitedJobs = plan.State.Services.Values.SelectMany(other => UpdateGate.AwaitedJobs(plan.State, other));
@@ -146,7 +146,7 @@ public static class JobRuns
         return WithNewRun(job, service.TemplateRevision, plan.Now, due);
     }
 
-    private static JobRun Evaluate(TaskPlan plan, Service service, JobRun run)
+    private static JobRun EndIfFinished(TaskPlan plan, Service service, JobRun run)
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
@@ -193,10 +193,10 @@ public static class JobRuns
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
 
         bool HasExpired(JobRun run) =>
-            ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time);
+            ServiceOptions.TimeToLive.Of(spec) is { } time && !ScheduleWakeIfFuture(plan, run.EndedAt!.Value + time);
     }
 
-    private static bool IsFuture(TaskPlan plan, DateTimeOffset time)
+    private static bool ScheduleWakeIfFuture(TaskPlan plan, DateTimeOffset time)
     {
         if (time <= plan.Now)
             return false;

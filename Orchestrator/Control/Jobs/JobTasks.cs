@@ -62,6 +62,6 @@ internal static class JobTasks
             - tasks.Count(task => !task.Status.State.IsTerminal());
         var free = Enumerable.Range(1, (int)Math.Min(mode.TotalCompletions, int.MaxValue))
             .Where(slot => !slots.Contains(slot)).Take(capacity);
-        Replacement.Fill(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Template);
+        Replacement.FillSlots(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Template);
     }
 }

@@ -52,7 +52,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     }
 
     /// <summary>The tasks of other services that may write to the job's data.</summary>
-    public IEnumerable<ServiceTask> OtherWriters(StateSnapshot state) => DataOf(Spec)
+    public IEnumerable<ServiceTask> OtherWriters(StateSnapshot state) => WritableDataOf(Spec)
         .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
         .Where(task => state.SpecOf(task).Name != Spec.Name);
 
@@ -60,13 +60,13 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     /// is involved, shared data is mounted read-only. Other shared data only causes a warning.</summary>
     private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
-        var data = DataOf(spec).ToList();
+        var data = WritableDataOf(spec).ToList();
         if (data.Count == 0)
             return new(spec, null);
         var shared = (
             from mount in data
             from task in WriterGate.WritersOf(state, spec.Namespace, mount)
-            where IsStable(task, now)
+            where IsOutOfCrashLoop(task, now)
             select (Mount: mount, Writer: state.SpecOf(task))).ToList();
         if (shared.Count == 0)
             return AsSoleWriter(spec, source.Spec, TargetsOf(data));
@@ -103,10 +103,10 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     private static string TargetsOf(IEnumerable<Mount> mounts) =>
         string.Join(", ", mounts.Select(mount => mount.Target).Distinct());
 
-    private static IEnumerable<Mount> DataOf(ServiceSpec spec) =>
+    private static IEnumerable<Mount> WritableDataOf(ServiceSpec spec) =>
         WritableMounts.Of(spec.Template).Where(mount => MountSources.IsData(mount.Source));
 
-    private static bool IsStable(ServiceTask task, DateTimeOffset now) =>
+    private static bool IsOutOfCrashLoop(ServiceTask task, DateTimeOffset now) =>
         task.Restart is not { Failures: > 0 } || now - task.RunningSince >= MinUptime;
 
     private static ImmutableSortedDictionary<string, string> LabelsOf(ServiceSpec source)

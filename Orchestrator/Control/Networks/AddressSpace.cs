@@ -9,7 +9,7 @@ public sealed class AddressSpace
     private readonly AddressBlock _subnet;
     private readonly (UInt128 First, UInt128 Last)[] _ranges;
 
-    private readonly UInt128 _length;
+    private readonly UInt128 _lengthWithExcluded;
 
     private readonly HashSet<UInt128> _excluded;
 
@@ -26,9 +26,9 @@ public sealed class AddressSpace
             .. extra.Select(block => (block.First + 1, block.Last - 1)),
         ];
         foreach (var (first, last) in _ranges)
-            _length += last < first ? 0 : last - first + 1;
+            _lengthWithExcluded += last < first ? 0 : last - first + 1;
         _excluded = [.. excluded.Where(IsInRange)];
-        Count = _length - (UInt128)_excluded.Count;
+        Count = _lengthWithExcluded - (UInt128)_excluded.Count;
     }
 
     /// <summary>The number of assignable addresses, including those in use.</summary>
@@ -44,7 +44,7 @@ public sealed class AddressSpace
     /// <summary>The address at this position in the ring, wrapping around at the end.</summary>
     public UInt128 At(UInt128 position)
     {
-        position %= _length;
+        position %= _lengthWithExcluded;
         var i = 0;
         for (; position > _ranges[i].Last - _ranges[i].First; i++)
             position -= _ranges[i].Last - _ranges[i].First + 1;

@@ -45,9 +45,9 @@ public static class NetworkPolicies
         var ns = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
         // Without a namespace, a service of the callee's own stack takes precedence.
         return name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
-            && Named(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
+            && RevisionsNamed(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
             ? inStack
-            : Named(state.Unscoped, ns, name.Service);
+            : RevisionsNamed(state.Unscoped, ns, name.Service);
     }
 
     /// <summary>The services whose policy may differ between two states although they did not change.</summary>
@@ -63,7 +63,7 @@ public static class NetworkPolicies
             || ServiceOptions.NetworkFrom.TextIn(old.Spec) != ServiceOptions.NetworkFrom.TextIn(next.Spec));
 
     /// <returns>the newest revision of the service with this name, and of each removed service that had it</returns>
-    private static ImmutableArray<ServiceRevision> Named(StateSnapshot state, string ns, string name)
+    private static ImmutableArray<ServiceRevision> RevisionsNamed(StateSnapshot state, string ns, string name)
     {
         var removed = state.ByService.Count > state.Services.Count
             ? state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))

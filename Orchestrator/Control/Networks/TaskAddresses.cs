@@ -10,7 +10,7 @@ public sealed class TaskAddresses
 {
     private readonly Dictionary<NetworkId, Cursors> _networks = [];
     private StateSnapshot _state = StateSnapshot.Empty;
-    private long _run;
+    private long _schedulingRun;
 
     public TaskAddresses()
     {
@@ -21,7 +21,7 @@ public sealed class TaskAddresses
     /// <summary>Starts a scheduling run. Earlier allocations are either in the state or were not committed.</summary>
     public void Begin(StateSnapshot state)
     {
-        (_state, _run) = (state, _run + 1);
+        (_state, _schedulingRun) = (state, _schedulingRun + 1);
         if (_networks.Count <= state.Networks.Count)
             return;
         foreach (var removed in _networks.Keys.Where(id => state.Network(id) is null).ToArray())
@@ -48,7 +48,7 @@ public sealed class TaskAddresses
     private Cursors CursorsOf(SwarmNetwork network)
     {
         if (!_networks.TryGetValue(network.Id, out var cursors)
-            || (cursors.Run != _run && cursors.ExtraSubnets != network.ExtraSubnets.Length))
+            || (cursors.Run != _schedulingRun && cursors.ExtraSubnets != network.ExtraSubnets.Length))
         {
             var newest = NewestOn(network.Id);
             cursors = new Cursors(
@@ -57,9 +57,9 @@ public sealed class TaskAddresses
                 network.ExtraSubnets.Length);
             _networks[network.Id] = cursors;
         }
-        if (cursors.Run != _run)
+        if (cursors.Run != _schedulingRun)
         {
-            cursors.Run = _run;
+            cursors.Run = _schedulingRun;
             cursors.Ipv4.Begin();
             cursors.Ipv6?.Begin();
         }
@@ -88,18 +88,18 @@ public sealed class TaskAddresses
 
     /// <summary>Iterates over the network's addresses with wrap-around, at most once per scheduling run.</summary>
     /// <param name="last">the last allocated address; null or empty if none</param>
-    private sealed class RingCursor(NetworkId network, AddressSpace ring, string? last)
+    private sealed class RingCursor(NetworkId network, AddressSpace addresses, string? last)
     {
-        private UInt128 _next = last is { Length: > 0 } ? ring.After(AddressBlock.ParseAddress(last)) : ring.At(0);
+        private UInt128 _next = last is { Length: > 0 } ? addresses.After(AddressBlock.ParseAddress(last)) : addresses.At(0);
         private UInt128 _remaining;
         private bool _isFree;
 
-        public void Begin() => (_remaining, _isFree) = (ring.Count, false);
+        public void Begin() => (_remaining, _isFree) = (addresses.Count, false);
 
         public bool HasFree(StateSnapshot state)
         {
             while (!_isFree && _remaining > 0)
-                if (state.Claims.ContainsKey(Claim.Address(network, ring.TextOf(_next))))
+                if (state.Claims.ContainsKey(Claim.Address(network, addresses.TextOf(_next))))
                     Advance();
                 else
                     _isFree = true;
@@ -108,11 +108,11 @@ public sealed class TaskAddresses
 
         public string Take()
         {
-            var address = ring.TextOf(_next);
+            var address = addresses.TextOf(_next);
             Advance();
             return address;
         }
 
-        private void Advance() => (_next, _remaining, _isFree) = (ring.After(_next), _remaining - 1, false);
+        private void Advance() => (_next, _remaining, _isFree) = (addresses.After(_next), _remaining - 1, false);
     }
 }

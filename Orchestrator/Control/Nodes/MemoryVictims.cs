@@ -56,10 +56,10 @@ internal static class MemoryVictims
     private static Victim[] EligibleVictims(ReconcileContext context, Node node, AvailabilityGate gate)
     {
         var tasks = context.State.TasksOn(node.Id).Values;
-        var protectedLevel = tasks.Where(task => IsInCooldown(context, task))
+        var protectedPriority = tasks.Where(task => IsInCooldown(context, task))
             .Min(task => (int?)Priority.Of(context.State, task).Level);
         return tasks.Select(task => AsVictim(context, task)).OfType<Victim>()
-            .Where(victim => victim.Excess >= MinExcess && (protectedLevel is null || victim.Level < protectedLevel))
+            .Where(victim => victim.Excess >= MinExcess && (protectedPriority is null || victim.Level < protectedPriority))
             .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
     }
 

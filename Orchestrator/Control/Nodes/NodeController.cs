@@ -46,19 +46,19 @@ public sealed class NodeController : IController
     {
         if (context.State.Node(new NodeId(key)) is not { } node)
             return new ControllerDecision([], null);
-        var gate = new AvailabilityGate(context.State, context.Now); // like PodDisruptionBudgets
-        var unfit = UnfitTasks.Find(context.State, node);
+        var budgets = new AvailabilityGate(context.State, context.Now); // like PodDisruptionBudgets
+        var toEvict = UnfitTasks.Find(context.State, node);
         var evictions = new List<Change>();
-        foreach (var (task, cause, reason) in unfit)
-            if (StopPermit.Request(gate, [task], cause, out _) is { } permit)
+        foreach (var (task, cause, reason) in toEvict)
+            if (StopPermit.Request(budgets, [task], cause, out _) is { } permit)
                 evictions.Add(Change.Update(permit.Evict(task, reason)));
         var changes = evictions.Concat(DrainChanges(context, node)).DistinctBy(change => change.Key).ToList();
         // Requires the node to be unchanged: a node that has recovered keeps its tasks.
         Change[] conditions =
-            [Change.Require(node), .. gate.Conditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
+            [Change.Require(node), .. budgets.Preconditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
         var parts = changes.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. conditions, .. part] });
-        return new ControllerDecision([.. parts], evictions.Count < unfit.Length ? context.Now + RetryInterval : null);
+        return new ControllerDecision([.. parts], evictions.Count < toEvict.Length ? context.Now + RetryInterval : null);
     }
 
     /// <summary>Marks a drained node's tasks to move within their disruption budgets, and unmarks the others.</summary>
@@ -67,19 +67,19 @@ public sealed class NodeController : IController
         if (context.State.Format < Formats.Lifecycle)
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
-        var kept = tasks
+        var cancelledMoves = tasks
             .Where(task => task.Eviction is { IsDrain: true } && !NodeFitness.IsDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));
         if (node.Spec.Availability != Availability.Drain)
-            return kept;
+            return cancelledMoves;
         var reason = $"node {node.Description.Hostname} is drained";
         return tasks.Where(task => NeedsDrainMark(context.State, task))
             .Select(task => Change.Update(StopPermit.RequestMove(task, isDrain: true, reason, context.Now)))
-            .Concat(kept);
+            .Concat(cancelledMoves);
     }
 
     /// <summary>A global (pinned) task needs the mark only for the deadline that overrides its budget.</summary>
     private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
-        && (task.PinnedNode is null || NodeFitness.IsProtected(state, task)) && NodeFitness.IsDrained(state, task);
+        && (task.PinnedNode is null || NodeFitness.IsProtectedFromDrain(state, task)) && NodeFitness.IsDrained(state, task);
 }

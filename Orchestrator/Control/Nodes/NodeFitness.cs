@@ -52,31 +52,31 @@ public static class NodeFitness
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
             return false;
-        if (SharesProtectedTask(state, task))
+        if (HasProtectedOwner(state, task))
             return true;
         // A down node would stop the task when it returns, regardless of the other replicas' state by then.
-        return IsProtected(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
+        return IsProtectedFromDrain(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
     /// <summary>Whether a drain must not simply stop the task: it or a sharer has a budget or database peers, and one
     /// of them has data that keeps it on the node. A restore in progress also protects it.</summary>
-    public static bool IsProtected(StateSnapshot state, ServiceTask task)
+    public static bool IsProtectedFromDrain(StateSnapshot state, ServiceTask task)
     {
         if (VolumeHolds.RestoredBy(state, task) is not null)
             return true; // it or a sharer is restoring a database dump
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
-        var mustStayAvailable = group.Any(member => AvailabilityGate.HasBudget(state, member) || HasPeers(member));
+        var mustStayAvailable = group.Any(member => AvailabilityGate.HasBudget(state, member) || HasDatabasePeers(member));
         return mustStayAvailable && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
 
-        bool HasPeers(ServiceTask member) =>
+        bool HasDatabasePeers(ServiceTask member) =>
             state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
     /// <summary>A sharer stops together with a protected owner, unless that owner <see cref="LeavesLast"/>.</summary>
-    private static bool SharesProtectedTask(StateSnapshot state, ServiceTask task) =>
+    private static bool HasProtectedOwner(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.WithOwners(state, task).Skip(1) // the first is the task itself
             .Where(owner => IsGlobal(task) || !IsGlobal(owner)) // a global owner leaves after the other tasks
-            .Any(owner => !ReservationTable.IsLeaving(owner) && IsProtected(state, owner));
+            .Any(owner => !ReservationTable.IsLeaving(owner) && IsProtectedFromDrain(state, owner));
 
     /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)

@@ -89,11 +89,11 @@ public static class UnfitTasks
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<Occupant>();
         while (ExceededResource(usage, capacity, node) is { } amountOf
-            && staying.Find(occupant => amountOf(occupant.SubtractFrom(usage)) < amountOf(usage)) is { } first)
+            && staying.Find(occupant => amountOf(occupant.SubtractFrom(usage)) < amountOf(usage)) is { } victim)
         {
-            staying.Remove(first);
-            victims.Add(first);
-            usage = first.SubtractFrom(usage);
+            staying.Remove(victim);
+            victims.Add(victim);
+            usage = victim.SubtractFrom(usage);
         }
         // An earlier victim can stay if a later, larger one frees enough.
         for (var at = victims.Count - 2; at >= 0; at--)

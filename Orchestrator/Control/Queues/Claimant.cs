@@ -18,10 +18,10 @@ internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<
 
     /// <summary>The nodes that would take a task if other tasks did not reserve their resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
-        (Who.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at])).Where(IsFull);
+        (Who.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at])).Where(LacksOnlyResources);
 
     /// <summary>Only others' reservations keep the task off the node: queues do not compete for ports.</summary>
-    public bool IsFull(Candidate node) => (Who.OnlyNode ?? node) == node
+    public bool LacksOnlyResources(Candidate node) => (Who.OnlyNode ?? node) == node
         && !NodeFilters.HasResources(Group.Request, node.Usage, node.Capacity)
         && NodeFilters.HasResources(Group.Request, NodeUsage.None, node.Capacity)
         && NodeFilters.Fixed.PassAll(Group, node) && NodeFilters.Group.PassAll(Group, node);

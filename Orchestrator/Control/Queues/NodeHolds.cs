@@ -11,16 +11,16 @@ namespace Orchestrator.Control.Queues;
 /// </summary>
 internal sealed class NodeHolds
 {
-    private static readonly TimeSpan MinWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan PendingTimeBeforeHold = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan MaxDuration = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxHoldDuration = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan QueueCooldown = TimeSpan.FromMinutes(10);
 
     /// <summary>The cluster allows one hold per this many nodes, and at least one.</summary>
     private const int NodesPerHold = 10;
 
-    private readonly SchedulingRun _run;
+    private readonly SchedulingRun _schedulingRun;
 
     /// <summary>By namespace: the task whose hold is in force.</summary>
     private readonly Dictionary<string, TaskId> _holders = new(StringComparer.Ordinal);
@@ -31,15 +31,15 @@ internal sealed class NodeHolds
 
     public NodeHolds(StateSnapshot state, SchedulingRun run, ServiceTask[] waiting)
     {
-        (_state, _run) = (state, run);
+        (_state, _schedulingRun) = (state, run);
         foreach (var task in waiting)
             if (ExpiredHoldOf(task) is { } expired)
             {
                 _inCooldown.Add(state.SpecOf(task).Namespace);
                 run.Nominate(task.Id, expired);
-                run.WakeAt(expired.At + MaxDuration + QueueCooldown);
+                run.WakeAt(expired.At + MaxHoldDuration + QueueCooldown);
             }
-            else if (task.Nomination is { IsHold: true } hold && (run.Now - hold.At).Duration() < MaxDuration)
+            else if (task.Nomination is { IsHold: true } hold && (run.Now - hold.At).Duration() < MaxHoldDuration)
                 _holders.TryAdd(state.SpecOf(task).Namespace, task.Id);
     }
 
@@ -51,8 +51,8 @@ internal sealed class NodeHolds
     {
         if (task.Nomination is not { IsHold: true } hold)
             return null;
-        var age = _run.Now - hold.At;
-        return age >= MaxDuration && age < MaxDuration + QueueCooldown ? hold : null;
+        var age = _schedulingRun.Now - hold.At;
+        return age >= MaxHoldDuration && age < MaxHoldDuration + QueueCooldown ? hold : null;
     }
 
     public void Release(ServiceTask task)
@@ -69,43 +69,43 @@ internal sealed class NodeHolds
         Release(task);
         if (claimant.Demand.IsEmpty || (existing is null && !MayStartHold(claimant, ns)))
             return null;
-        var node = (existing is null ? null : StillUsable(claimant, existing)) ?? ChooseNode(claimant);
+        var node = (existing is null ? null : HeldNodeIfUsable(claimant, existing)) ?? ChooseNode(claimant);
         if (node is null)
             return null;
         var remaining = UsageAfterJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, remaining, skipped: 0, shared: []);
-        _run.Preemptions.Claim(claimant.Who, node, remaining);
+        _schedulingRun.Preemptions.Claim(claimant.Who, node, remaining);
         _heldNodes.Add((node, claimant.Group.Request.Spec, grant));
         _holders.Add(ns, task.Id);
-        var hold = new Nomination { Node = node.Node.Id, At = existing?.At ?? _run.Now, IsHold = true };
-        _run.WakeAt(hold.At + MaxDuration);
+        var hold = new Nomination { Node = node.Node.Id, At = existing?.At ?? _schedulingRun.Now, IsHold = true };
+        _schedulingRun.WakeAt(hold.At + MaxHoldDuration);
         return hold;
     }
 
     public bool IsHeld(Candidate node) => _heldNodes.Exists(held => held.Node == node);
 
     /// <summary>Whether one of these tasks would fit on a node if it were not held.</summary>
-    public bool Blocks(Claimant claimant) => _heldNodes.Exists(held => claimant.IsFull(held.Node)
+    public bool Blocks(Claimant claimant) => _heldNodes.Exists(held => claimant.LacksOnlyResources(held.Node)
         && Preemptions.FitsWith(held.Node.Usage.With(held.Spec, held.Grant, -1), claimant.Group, held.Node));
 
     private bool MayStartHold(Claimant claimant, string ns)
     {
         if (_inCooldown.Contains(ns) || _holders.ContainsKey(ns))
             return false;
-        return _holders.Count < Math.Max(1, _run.Table.Count / NodesPerHold) && _run.IsDue(claimant.Since + MinWait);
+        return _holders.Count < Math.Max(1, _schedulingRun.Table.Count / NodesPerHold) && _schedulingRun.IsDue(claimant.Since + PendingTimeBeforeHold);
     }
 
-    private Candidate? StillUsable(Claimant claimant, Nomination hold) => _run.Table.Find(hold.Node.Value) is { } node
-        && claimant.IsFull(node) && UsageAfterJobs(claimant, node) is not null ? node : null;
+    private Candidate? HeldNodeIfUsable(Claimant claimant, Nomination hold) => _schedulingRun.Table.Find(hold.Node.Value) is { } node
+        && claimant.LacksOnlyResources(node) && UsageAfterJobs(claimant, node) is not null ? node : null;
 
     /// <summary>Among the nodes whose resources are taken by other tasks, the one with the least shortage.</summary>
     private Candidate? ChooseNode(Claimant claimant)
     {
-        var best = claimant.NodesToSearch(_run.Table, _run.Now, MinWait, out var isPartial)
+        var best = claimant.NodesToSearch(_schedulingRun.Table, _schedulingRun.Now, PendingTimeBeforeHold, out var isPartial)
             .Where(node => UsageAfterJobs(claimant, node) is not null && NeedsHold(claimant, node))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.TieBreaker));
         if (best is null && isPartial)
-            _run.WakeAt(_run.Now + MinWait);
+            _schedulingRun.WakeAt(_schedulingRun.Now + PendingTimeBeforeHold);
         return best;
     }
 
@@ -121,7 +121,7 @@ internal sealed class NodeHolds
     }
 
     private IEnumerable<Occupant> JobsOn(Candidate node) =>
-        _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Task.Run != 0);
+        _schedulingRun.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Task.Run != 0);
 
     /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

@@ -21,40 +21,40 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     private const int MaxClaims = 64;
 
     private readonly ReclaimPlanner _planner = new(state, run.Preemptions, shares);
-    private readonly Dictionary<QueueShare, int> _claims = [];
+    private readonly Dictionary<QueueShare, int> _claimCounts = [];
 
     /// <summary>Nodes with preempted tasks, which may free more than their claimant needs.</summary>
-    private readonly SortedSet<int> _vacated = [];
+    private readonly SortedSet<int> _nodesWithVictims = [];
 
     /// <summary>Tries in order: reclaim, preempt lower priorities in the same queue, and hold (reserve) a node until
     /// its jobs end. Each step continues with the tasks that the previous one left.</summary>
     /// <returns>whether capacity was set aside for the last task</returns>
     public bool Resolve(Claimant claimant, BlockedTasks blocked)
     {
-        var (at, count) = (0, blocked.Tasks.Length);
+        var (taskIndex, count) = (0, blocked.Tasks.Length);
         if (blocked.Tasks is [{ Nomination.IsHold: false }]) // an earlier scheduling run has preempted for it
             return RenewNomination(claimant, blocked);
-        while (at < count && TryReclaim(claimant, blocked, at))
-            at++;
-        if (at < count && claimant.Who.Priority.MayEvict)
-            at += PreemptByPriority(claimant, blocked, at);
-        if (at < count && TryHoldNode(claimant, blocked, at))
-            at++;
-        if (at < count && QueueReasonOf(claimant) is { } cause)
+        while (taskIndex < count && TryReclaim(claimant, blocked, taskIndex))
+            taskIndex++;
+        if (taskIndex < count && claimant.Who.Priority.MayPreempt)
+            taskIndex += PreemptByPriority(claimant, blocked, taskIndex);
+        if (taskIndex < count && TryHoldNode(claimant, blocked, taskIndex))
+            taskIndex++;
+        if (taskIndex < count && QueueReasonOf(claimant) is { } cause)
         {
             var text = $"{cause}: {blocked.Reason}";
-            foreach (var index in blocked.Indexes.AsSpan(at))
+            foreach (var index in blocked.Indexes.AsSpan(taskIndex))
                 run.Refuse(index, text);
         }
-        return at == count;
+        return taskIndex == count;
     }
 
-    private bool TryHoldNode(Claimant claimant, BlockedTasks blocked, int at)
+    private bool TryHoldNode(Claimant claimant, BlockedTasks blocked, int taskIndex)
     {
-        if (holds.TryHold(claimant, blocked.Tasks[at]) is not { } hold)
+        if (holds.TryHold(claimant, blocked.Tasks[taskIndex]) is not { } hold)
             return false;
-        run.Nominate(blocked.Tasks[at].Id, hold);
-        ChargeToQueue(claimant, blocked.Indexes[at],
+        run.Nominate(blocked.Tasks[taskIndex].Id, hold);
+        ChargeToQueue(claimant, blocked.Indexes[taskIndex],
             $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
         return true;
     }
@@ -66,29 +66,29 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (run.Table.Find(task.Nomination!.Node.Value) is not { } node)
             return false;
         var isEligible = (claimant.Who.OnlyNode ?? node) == node && NodeFilters.Fixed.PassAll(claimant.Group, node);
-        if (!isEligible || run.Preemptions.WithoutVictims(claimant.Group, node) is not { } plan)
+        if (!isEligible || run.Preemptions.PlanWithoutVictims(claimant.Group, node) is not { } plan)
             return false;
         Claim(claimant, plan, task, reason: "");
         run.Nominate(task.Id, task.Nomination);
-        _vacated.Add(node.Index);
+        _nodesWithVictims.Add(node.Index);
         ChargeToQueue(claimant, blocked.Indexes[0], task.Status.Error);
         return true;
     }
 
-    private bool TryReclaim(Claimant claimant, BlockedTasks blocked, int at)
+    private bool TryReclaim(Claimant claimant, BlockedTasks blocked, int taskIndex)
     {
-        var task = blocked.Tasks[at];
-        if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task))
+        var task = blocked.Tasks[taskIndex];
+        if (_claimCounts.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task))
             return false;
         // The share that the victims' queues must keep. It is 0 if the task is within its own queue's guarantee.
-        if (_planner.FloorFor(claimant) is not { } minShare || !run.IsDue(claimant.Since + ReclaimDelay))
+        if (_planner.MinDonorLevelFor(claimant) is not { } minShare || !run.IsDue(claimant.Since + ReclaimDelay))
             return false;
         if (PlanReclaim(claimant, minShare) is not { } plan || (!plan.Victims.IsEmpty && AwaitsPredecessor(task)))
             return false;
         // The victim's status must not name another namespace.
         var entitlement = minShare > 0 ? "fair share" : "guarantee";
         Claim(claimant, plan, task, $"preempted: another queue reclaimed its {entitlement}");
-        ChargeToQueue(claimant, blocked.Indexes[at],
+        ChargeToQueue(claimant, blocked.Indexes[taskIndex],
             $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
             + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
         return true;
@@ -98,7 +98,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     {
         var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
         if (isPartial)
-            nodes.InsertRange(0, _vacated.Select(index => run.Table[index]).Where(claimant.IsFull));
+            nodes.InsertRange(0, _nodesWithVictims.Select(index => run.Table[index]).Where(claimant.LacksOnlyResources));
         nodes.RemoveAll(holds.IsHeld); // the victims would also have to make room for the task that holds the node
         var plan = _planner.Plan(claimant, nodes, minShare);
         if (plan is null && isPartial)
@@ -118,31 +118,31 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now)); // the deadline of its stop
 
     /// <returns>the number of tasks that got a claim</returns>
-    private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)
+    private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int firstIndex)
     {
-        var (at, plannedBefore) = (from, run.Preemptions.Planned.Count);
-        foreach (var text in run.Preemptions.Preempt(claimant.Who, blocked.Tasks[from..], blocked.Reason)
+        var (taskIndex, plannedBefore) = (firstIndex, run.Preemptions.Planned.Count);
+        foreach (var text in run.Preemptions.Preempt(claimant.Who, blocked.Tasks[firstIndex..], blocked.Reason)
             .TakeWhile(text => text != blocked.Reason)) // an unchanged reason means that nothing was claimed
-            ChargeToQueue(claimant, blocked.Indexes[at++], text);
+            ChargeToQueue(claimant, blocked.Indexes[taskIndex++], text);
         RecordPreemptions(plannedBefore);
-        return at - from;
+        return taskIndex - firstIndex;
     }
 
     private void Claim(Claimant claimant, EvictionPlan plan, ServiceTask task, string reason)
     {
         var plannedBefore = run.Preemptions.Planned.Count;
         run.Preemptions.Apply(claimant.Who, plan, task, reason);
-        _claims[claimant.Queue] = _claims.GetValueOrDefault(claimant.Queue) + 1;
+        _claimCounts[claimant.Queue] = _claimCounts.GetValueOrDefault(claimant.Queue) + 1;
         RecordPreemptions(plannedBefore);
     }
 
     /// <summary>Nominates the new preemptions' tasks, and takes the victims off their queues' usage.</summary>
-    private void RecordPreemptions(int from)
+    private void RecordPreemptions(int firstIndex)
     {
-        foreach (var preemption in run.Preemptions.Planned.Skip(from))
+        foreach (var preemption in run.Preemptions.Planned.Skip(firstIndex))
         {
             run.Nominate(preemption.For.Id, new Nomination { Node = preemption.Node.Id, At = run.Now });
-            _vacated.Add(run.Table.Find(preemption.Node.Key)!.Index);
+            _nodesWithVictims.Add(run.Table.Find(preemption.Node.Key)!.Index);
             foreach (var spec in preemption.Victims.Select(state.SpecOf))
                 shares.Of(spec.Namespace).Evict(Demand.Of(spec));
         }

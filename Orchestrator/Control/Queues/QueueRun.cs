@@ -28,10 +28,10 @@ internal sealed class QueueRun
     private readonly NodeHolds _holds;
     private readonly QueueClaims _claims;
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
-    private readonly Dictionary<QueueShare, TaskGroup> _holders = [];
+    private readonly Dictionary<QueueShare, TaskGroup> _tasksWithHolds = [];
 
     /// <summary>Queues within their fair share whose hold is pending. It goes before other queues borrow.</summary>
-    private readonly List<QueueShare> _holdsDue = [];
+    private readonly List<QueueShare> _queuesWithDueHold = [];
 
     private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _waitingSince = [];
     private readonly Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _wakeEvents;
@@ -71,7 +71,7 @@ internal sealed class QueueRun
         }
         replacing.ForEach(part => Schedule(part, isReplacement: true));
         PlaceByFairShare();
-        foreach (var queue in _holders.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
+        foreach (var queue in _tasksWithHolds.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
             ScheduleHold(queue);
         if (_run.Preemptions.Deadline is { } deadline)
             _run.WakeAt(deadline);
@@ -90,7 +90,7 @@ internal sealed class QueueRun
             else if (category == Category.Replacing)
                 replacing.Add(part);
             else if (category == Category.Holding)
-                _holders.Add(queue, part);
+                _tasksWithHolds.Add(queue, part);
             else if (_backlogs.TryGetValue(queue, out var backlog))
                 backlog.Enqueue(part);
             else
@@ -147,7 +147,7 @@ internal sealed class QueueRun
 
     private void PlaceByFairShare()
     {
-        _holdsDue.AddRange(_holders.Keys.Where(queue => queue.Level <= _shares.FairLevel)
+        _queuesWithDueHold.AddRange(_tasksWithHolds.Keys.Where(queue => queue.Level <= _shares.FairLevel)
             .OrderBy(queue => queue.Name, StringComparer.Ordinal));
         var backlogs = new PriorityQueue<Backlog, BatchOrder>();
         foreach (var (queue, groups) in _backlogs)
@@ -170,10 +170,10 @@ internal sealed class QueueRun
     private bool ScheduleHoldFirst(Backlog backlog, QueueRank rank)
     {
         QueueShare? due = null;
-        if (_holders.TryGetValue(backlog.Queue, out var held) && held.Priority.Level >= backlog.Head.Priority.Level)
+        if (_tasksWithHolds.TryGetValue(backlog.Queue, out var held) && held.Priority.Level >= backlog.Head.Priority.Level)
             due = backlog.Queue;
-        else if (rank.IsBorrowing && _holdsDue.Count > 0)
-            due = _holdsDue.FirstOrDefault(queue => queue != backlog.Queue);
+        else if (rank.IsBorrowing && _queuesWithDueHold.Count > 0)
+            due = _queuesWithDueHold.FirstOrDefault(queue => queue != backlog.Queue);
         if (due is not null)
             ScheduleHold(due);
         return due is not null;
@@ -181,17 +181,17 @@ internal sealed class QueueRun
 
     private void ScheduleHold(QueueShare queue)
     {
-        _holdsDue.Remove(queue);
-        _holders.Remove(queue, out var held);
+        _queuesWithDueHold.Remove(queue);
+        _tasksWithHolds.Remove(queue, out var held);
         Schedule(held);
     }
 
     /// <summary>Places the backlog's next tasks until another queue ranks first.</summary>
-    private void PlaceBatch(Backlog backlog, QueueRank rank, BatchOrder? rival)
+    private void PlaceBatch(Backlog backlog, QueueRank rank, BatchOrder? nextQueueOrder)
     {
         var head = backlog.Head;
         var count = Math.Min(head.To - head.From, Math.Max(1, head.SliceOffset / BatchDivisor));
-        while (head.From + count < head.To && StillRanksFirst(backlog.OrderAfter(count), rank, rival))
+        while (head.From + count < head.To && StillRanksFirst(backlog.OrderAfter(count), rank, nextQueueOrder))
             count++;
         var end = head.From + count;
         var hasClaims = Schedule(head.Slice(head.From, end));
@@ -210,8 +210,8 @@ internal sealed class QueueRun
         }
     }
 
-    private static bool StillRanksFirst(BatchOrder order, QueueRank rank, BatchOrder? rival) =>
-        order.Rank.IsBorrowing == rank.IsBorrowing && (rival is not { } other || order.CompareTo(other) < 0);
+    private static bool StillRanksFirst(BatchOrder order, QueueRank rank, BatchOrder? nextQueueOrder) =>
+        order.Rank.IsBorrowing == rank.IsBorrowing && (nextQueueOrder is not { } other || order.CompareTo(other) < 0);
 
     /// <summary>Places the tasks. Those that fit nowhere may claim capacity by preemption or with a hold.</summary>
     /// <returns>whether the last task that did not fit got such a claim</returns>
@@ -272,7 +272,7 @@ internal sealed class QueueRun
         public bool HasTasks => Head.From < Head.To;
 
         /// <param name="earlier">the number of tasks of <see cref="Head"/> to count as already placed</param>
-        public BatchOrder OrderAfter(int earlier) => new(Queue.RankFor(_demand, earlier), Head.Since, Head.From);
+        public BatchOrder OrderAfter(int earlier) => new(Queue.RankFor(_demand, earlier), Head.PendingSince, Head.From);
 
         public void Advance(int tasks)
         {

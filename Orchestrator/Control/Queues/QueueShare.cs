@@ -67,15 +67,15 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     /// <summary>The queue's rank for its next task, once it has been given <paramref name="earlier"/> more.</summary>
     public QueueRank RankFor(ImmutableArray<Demand> demand, int earlier)
     {
-        var used = 0.0;
+        var guaranteeUsed = 0.0;
         foreach (var (resource, amount) in demand)
         {
             var guaranteed = Guaranteed(resource);
-            used = guaranteed > 0
-                ? Math.Max(used, (Allocated(resource) + (amount * earlier)) / guaranteed)
+            guaranteeUsed = guaranteed > 0
+                ? Math.Max(guaranteeUsed, (Allocated(resource) + (amount * earlier)) / guaranteed)
                 : double.PositiveInfinity;
         }
-        return used < 1 ? new(IsBorrowing: false, used) : new(IsBorrowing: true, LevelWith(demand, earlier));
+        return guaranteeUsed < 1 ? new(IsBorrowing: false, guaranteeUsed) : new(IsBorrowing: true, LevelWith(demand, earlier));
     }
 
     /// <summary>One more such task stays within the guarantee.</summary>

@@ -20,7 +20,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
 
     /// <summary>The level that donors must keep: a fair share, and no less than the claimant's queue gets.</summary>
     /// <returns>0 for a task within its guarantee; null if it may not reclaim, or no queue has a surplus</returns>
-    public double? FloorFor(Claimant claimant)
+    public double? MinDonorLevelFor(Claimant claimant)
     {
         var (queue, demand) = (claimant.Queue, claimant.Demand);
         if (demand.IsEmpty || queue.Settings.Reclaim == ReclaimPolicy.Never)
@@ -28,101 +28,101 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         var isGuaranteed = queue.FitsGuarantee(demand);
         if (!isGuaranteed && queue.Settings.Reclaim != ReclaimPolicy.FairShare)
             return null;
-        var floor = isGuaranteed ? 0 : Math.Max(shares.FairLevel, queue.LevelWith(demand, 1));
-        return shares.All.Any(other => other != queue && other.HasSurplus(floor)) ? floor : null;
+        var minLevel = isGuaranteed ? 0 : Math.Max(shares.FairLevel, queue.LevelWith(demand, 1));
+        return shares.All.Any(other => other != queue && other.HasSurplus(minLevel)) ? minLevel : null;
     }
 
     /// <summary>Prefers no victims, then victims from the queues with the highest shares, then the fewest.</summary>
-    public EvictionPlan? Plan(Claimant claimant, List<Candidate> nodes, double floor)
+    public EvictionPlan? Plan(Claimant claimant, List<Candidate> nodes, double minLevel)
     {
         foreach (var node in nodes)
-            if (preemptions.WithoutVictims(claimant.Group, node) is { } free)
+            if (preemptions.PlanWithoutVictims(claimant.Group, node) is { } free)
                 return free;
-        var donors = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(floor))
+        var donors = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(minLevel))
             .ToDictionary(queue => queue, queue => queue.RetainedLevel());
-        return nodes.Select(node => PlanOn(node, claimant, donors, floor)).OfType<EvictionPlan>().Take(MaxPlans)
+        return nodes.Select(node => PlanOn(node, claimant, donors, minLevel)).OfType<EvictionPlan>().Take(MaxPlans)
             .OrderByDescending(plan => plan.Victims.Min(victim => donors[QueueOf(victim)])).ThenBy(plan => plan)
             .FirstOrDefault();
     }
 
     /// <summary>Adds victims greedily, highest share first, until the task fits. Then drops redundant ones.</summary>
-    private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double floor)
+    private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double minLevel)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
         var initial = preemptions.UsageBeforeVictims(claimant.Who, node);
-        var (chosen, left) = (new List<Occupant[]>(), initial);
+        var (chosen, usageLeft) = (new List<Occupant[]>(), initial);
         foreach (var occupant in occupants.Where(item => donors.ContainsKey(QueueOf(item)))
             .OrderByDescending(item => donors[QueueOf(item)]))
         {
-            if (Fits(left))
+            if (Fits(usageLeft))
                 break;
-            if (UnitOf(occupant, occupants) is not { } unit || !FreesNeeded(unit, claimant, left, node)
-                || !CanSpare([.. chosen, unit], floor))
+            if (VictimSetOf(occupant, occupants) is not { } victims || !FreesLackingResource(victims, claimant, usageLeft, node)
+                || !CanSpare([.. chosen, victims], minLevel))
                 continue;
-            chosen.Add(unit);
-            left = Without(chosen);
+            chosen.Add(victims);
+            usageLeft = Without(chosen);
         }
-        if (chosen.Count == 0 || !Fits(left))
+        if (chosen.Count == 0 || !Fits(usageLeft))
             return null;
         for (var at = chosen.Count - 1; at >= 0 && chosen.Count > 1; at--)
-            if (Fits(Without(chosen.Where(unit => unit != chosen[at]))))
+            if (Fits(Without(chosen.Where(victims => victims != chosen[at]))))
                 chosen.RemoveAt(at);
         return new EvictionPlan(node, [.. TasksOf(chosen)], Without(chosen));
 
         bool Fits(NodeUsage usage) => Preemptions.FitsWith(usage, claimant.Group, node);
 
-        NodeUsage Without(IEnumerable<Occupant[]> units) =>
-            TasksOf(units).Aggregate(initial, (usage, victim) => victim.SubtractFrom(usage));
+        NodeUsage Without(IEnumerable<Occupant[]> victimSets) =>
+            TasksOf(victimSets).Aggregate(initial, (usage, victim) => victim.SubtractFrom(usage));
     }
 
     /// <summary>The tasks that are preempted together: the target and those that use its network or volumes.</summary>
     /// <returns>null if one of them must stay, or the target is stopping or uses another task's</returns>
-    private Occupant[]? UnitOf(Occupant target, ImmutableArray<Occupant> occupants)
+    private Occupant[]? VictimSetOf(Occupant target, ImmutableArray<Occupant> occupants)
     {
         if (target.IsStopping || target.Task.Eviction is not null || target.Task.Grant is { Shared.IsEmpty: false })
             return null;
         var sharers = SharedTasks.AllSharersOf(target.Task, state);
-        Occupant[] unit = sharers.Count == 0
+        Occupant[] victims = sharers.Count == 0
             ? [target]
             : [target, .. occupants.Where(peer => !peer.IsStopping && sharers.Any(task => task.Id == peer.Task.Id))];
-        return unit.Any(IsPinnedToNode) ? null : unit;
+        return victims.Any(IsPinnedToNode) ? null : victims;
     }
 
     /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
     private bool IsPinnedToNode(Occupant occupant) =>
         occupant.Task.PinnedNode is not null || LocalData.Has(state, occupant.Task);
 
-    private static bool FreesNeeded(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
+    private static bool FreesLackingResource(Occupant[] victims, Claimant claimant, NodeUsage usage, Candidate node)
     {
         var request = claimant.Group.Request;
-        var left = unit.Aggregate(usage, (rest, victim) => victim.SubtractFrom(rest));
-        if (left.NanoCpus < usage.NanoCpus
-            && !NodeFilters.Fits(request.NanoCpus, usage.NanoCpus, node.Capacity.NanoCpus))
+        var usageLeft = victims.Aggregate(usage, (rest, victim) => victim.SubtractFrom(rest));
+        if (usageLeft.NanoCpus < usage.NanoCpus
+            && !NodeFilters.HasRoomFor(request.NanoCpus, usage.NanoCpus, node.Capacity.NanoCpus))
             return true;
-        if (left.MemoryBytes < usage.MemoryBytes
-            && !NodeFilters.Fits(request.MemoryBytes, usage.MemoryBytes, node.Capacity.MemoryBytes))
+        if (usageLeft.MemoryBytes < usage.MemoryBytes
+            && !NodeFilters.HasRoomFor(request.MemoryBytes, usage.MemoryBytes, node.Capacity.MemoryBytes))
             return true;
         return request.Generic.Any(wanted =>
         {
             var free = Grants.FreeOf(wanted.Kind, node.Capacity, usage);
-            return free < wanted.Count && free < Grants.FreeOf(wanted.Kind, node.Capacity, left);
+            return free < wanted.Count && free < Grants.FreeOf(wanted.Kind, node.Capacity, usageLeft);
         });
     }
 
     /// <summary>Whether the queue of the last set can spare all of its victims. Other queues are unaffected.</summary>
-    private bool CanSpare(Occupant[][] units, double floor)
+    private bool CanSpare(Occupant[][] victimSets, double minLevel)
     {
-        var queue = QueueOf(units[^1][0]);
-        Occupant[][] own = [.. units.Where(unit => QueueOf(unit[0]) == queue)];
+        var queue = QueueOf(victimSets[^1][0]);
+        Occupant[][] own = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
         var lost = TasksOf(own).SelectMany(victim => Demand.Of(victim.Spec))
             .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
-        return own.All(unit => unit.SelectMany(victim => Demand.Of(victim.Spec))
-            .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], floor)));
+        return own.All(victims => victims.SelectMany(victim => Demand.Of(victim.Spec))
+            .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], minLevel)));
     }
 
     /// <summary>A task that uses the network or volumes of two others is in both sets.</summary>
-    private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> units) =>
-        units.SelectMany(unit => unit).DistinctBy(victim => victim.Task.Id);
+    private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> victimSets) =>
+        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Task.Id);
 
     private QueueShare QueueOf(Occupant occupant) => shares.Of(occupant.Spec.Namespace);
 }

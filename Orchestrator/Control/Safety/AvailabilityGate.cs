@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Safety;
 /// <summary>
 /// Decides whether tasks may stop now, like the Kubernetes eviction API: by disruption budgets and the
 /// <see cref="StopRules"/>. Pure. Use one instance per decision: admitted stops count against later ones. Propose
-/// <see cref="Conditions"/> in the same transaction as the stops. A sharer is a task that uses the network or volumes
+/// <see cref="Preconditions"/> in the same transaction as the stops. A sharer is a task that uses the network or volumes
 /// of another task, its owner, and stops with it. A hold locks a volume for a backup, restore or move.
 /// </summary>
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
@@ -24,7 +24,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// <summary>Services whose ready tasks an admitted stop relies on; see <see cref="RequiredTasksOf"/>.</summary>
     private readonly Dictionary<ServiceId, bool> _reliedOn = [];
 
-    private bool _hasWaitedForOthers;
+    private bool _waitsForRestoreOrPeer;
 
     private ILookup<(string Namespace, string Budget), Service> ByBudget => field ??= _state.Services.Values
         .SelectMany(service => DisruptionBudget.Of(service.Spec), (service, budget) => (service, budget.Name))
@@ -38,7 +38,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     public DateTimeOffset Now => now;
 
     /// <summary>The results so far depend on more than one service's tasks, so a refused stop must be polled.</summary>
-    public bool NeedsPolling => _hasWaitedForOthers || SpansServices;
+    public bool NeedsPolling => _waitsForRestoreOrPeer || SpansServices;
 
     private bool SpansServices => _replicas.Count > 1;
 
@@ -54,7 +54,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         var rule = StopRules.Of(cause);
         if (rule.WaitsForRestore && RestoreAmong(tasks) is { } volume)
         {
-            _hasWaitedForOthers = true;
+            _waitsForRestoreOrPeer = true;
             return VolumeHolds.ReasonOf(volume);
         }
         if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
@@ -98,7 +98,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     /// <summary>Preconditions on the ready tasks that the admitted stops rely on. If two decisions use one snapshot,
     /// each changes a task that the other requires, so the store accepts only the first.</summary>
-    public IEnumerable<Change> Conditions() => _reliedOn
+    public IEnumerable<Change> Preconditions() => _reliedOn
         .SelectMany(entry => RequiredTasksOf(entry.Key, requiresAll: entry.Value))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
@@ -133,7 +133,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private string? ViolationOf(Limit limit, ServiceTask[] serving, HashSet<TaskId> ids)
     {
-        var lost = LostSlots(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
+        var lost = SlotsLeftUnready(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
         // A slot whose task is only starting is both lost and unavailable, and must not count twice.
         var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
             - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
@@ -145,7 +145,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     }
 
     /// <summary>One task for each slot (replica) that these stops would leave without a ready task.</summary>
-    private ServiceTask[] LostSlots(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
+    private ServiceTask[] SlotsLeftUnready(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
     [
         .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.SlotKey, stopped))
             .DistinctBy(task => (task.ServiceId, task.SlotKey)),
@@ -157,16 +157,16 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
         if (withPeers.Length == 0)
             return null;
-        foreach (var task in LostSlots(withPeers, [.. serving.Select(item => item.Id)]))
+        foreach (var task in SlotsLeftUnready(withPeers, [.. serving.Select(item => item.Id)]))
         {
-            if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
+            if (rule.StopConcurrency != StopConcurrency.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
                 continue; // parallelism 0 means all at once, but does not apply to a backup or move
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
                 .FirstOrDefault(other => PeerOutages.MustWaitFor(_state, other, task, Serves, now));
             if (awaited is null)
                 continue;
-            _hasWaitedForOthers = true;
+            _waitsForRestoreOrPeer = true;
             return $"services with the same image and their own volumes stop in turn, and {awaited.Spec.Name} is "
                 + "not ready yet";
         }
@@ -175,7 +175,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private ImmutableArray<Service> PeersOf(ServiceTask task, StopRule rule)
     {
-        if (rule.Pace == Pace.None)
+        if (rule.StopConcurrency == StopConcurrency.None)
             return [];
         if (!_peers.TryGetValue(task.ServiceId, out var others))
             _peers[task.ServiceId] = others = DatabasePeers.OthersOf(_state, _state.Service(task.ServiceId)!);
@@ -188,7 +188,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
             _reliedOn.TryAdd(task.ServiceId, false);
         // Updates and drains are decided by the service's own reconciliations. Those are sequential and cannot race
         // each other, so a large service need not require all its tasks.
-        var isOwnDecision = rule.Pace == Pace.Parallelism && !SpansServices;
+        var isOwnDecision = rule.StopConcurrency == StopConcurrency.Parallelism && !SpansServices;
         foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
             if (!isOwnDecision || ReplicasOf(service).Expected <= MaxPreconditions)
                 _reliedOn[service] = true;
@@ -205,22 +205,22 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private static bool IsSharer(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
 
     /// <summary>The tasks whose stop reduces availability. Unready ones are excluded, so that an update can repair a
-    /// service. A backup or move (<see cref="Pace.OneByOne"/>) repairs nothing, so starting tasks count.</summary>
+    /// service. A backup or move (<see cref="StopConcurrency.OneByOne"/>) repairs nothing, so starting tasks count.</summary>
     private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
         .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
-            && (Serves(task) || (rule.Pace == Pace.OneByOne && IsStarting(task)))),
+            && (Serves(task) || (rule.StopConcurrency == StopConcurrency.OneByOne && IsStarting(task)))),
     ];
 
     private bool IsStarting(ServiceTask task) =>
-        task is { Run: 0, Status.CurrentState: TaskState.Starting } && IsStaying(task);
+        task is { Run: 0, Status.CurrentState: TaskState.Starting } && IsNotStopping(task);
 
     /// <summary>The task is ready, and neither it nor an owner is stopping. <c>Run: 0</c> excludes jobs.</summary>
     private bool Serves(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
-        && (IsSharer(task) ? WithOwners(_state, task).All(IsStaying) : IsStaying(task));
+        && (IsSharer(task) ? WithOwners(_state, task).All(IsNotStopping) : IsNotStopping(task));
 
-    private bool IsStaying(ServiceTask task) =>
+    private bool IsNotStopping(ServiceTask task) =>
         task.Suspension is null && !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);
 
     private ReadyReplicas ReplicasOf(ServiceId service)
@@ -254,11 +254,11 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;
-        if (rule.Pace == Pace.OneByOne)
+        if (rule.StopConcurrency == StopConcurrency.OneByOne)
             return [new([service.Id], 1, true, $"service {name} stops one replica at a time (see --max-unavailable)")];
         var parallelism = ParallelismOf(service);
-        if (rule.Pace == Pace.None || parallelism == 0 || _state.Volumes.IsEmpty
-            || !ReplicasOf(service.Id).IsInterruptedByHold)
+        if (rule.StopConcurrency == StopConcurrency.None || parallelism == 0 || _state.Volumes.IsEmpty
+            || !ReplicasOf(service.Id).IsInterruptedByVolumeOperation)
             return [];
         return [new([service.Id], parallelism, true, $"a backup, restore or move has interrupted service {name}")];
     }

@@ -32,7 +32,7 @@ public static class BrokenReferences
     private static IEnumerable<Service> AffectedBy(StateSnapshot state, Change change)
     {
         if (change.Table == Table.ServiceNames)
-            return RouteClaims.Owners(state, RouteClaims.OnForwardAuth);
+            return RouteClaims.ServicesWithPrefix(state, RouteClaims.OnForwardAuth);
         return change.Table == Table.Services && state.Service(new(change.Key)) is { } service
             ? Dependents.Of(state, service).Append(service)
             : [];

@@ -18,7 +18,7 @@ public static class DatabasePeers
         var (stack, image) = (StackOf(service), RepositoryOf(service));
         var similar = state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
             && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image).ToArray();
-        var writers = similar.SelectMany(DataOf, (one, source) => (one, source))
+        var writers = similar.SelectMany(DataSourcesOf, (one, source) => (one, source))
             .ToLookup(writer => writer.source, writer => writer.one);
         var peers = Array.FindAll(similar, HasOwnData);
         var isPeer = Array.Exists(peers, one => one.Id == service.Id);
@@ -26,13 +26,13 @@ public static class DatabasePeers
 
         // Services that write to one volume or path share their data, so they are not replicas of each other.
         bool HasOwnData(Service one) =>
-            DataOf(one).Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
+            DataSourcesOf(one).Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
     }
 
     /// <summary>Excludes autoscaled services, and those whose disruption budget names the peers explicitly.</summary>
     public static bool IsCandidate(StateSnapshot state, Service service) =>
         service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()
-        && StackOf(service) is not null && DataOf(service).Any() && state.PolicyOf(service) is null
+        && StackOf(service) is not null && DataSourcesOf(service).Any() && state.PolicyOf(service) is null
         && !DisruptionBudget.Of(spec).Any();
 
     /// <summary>Different constraints imply different nodes, so equal names or paths are separate data.</summary>
@@ -46,6 +46,6 @@ public static class DatabasePeers
     private static string RepositoryOf(Service service) =>
         ImageName.NamesOf(service.Spec.Template.Container.Image)[0];
 
-    private static IEnumerable<string> DataOf(Service service) => WritableMounts.Of(service.Spec.Template)
+    private static IEnumerable<string> DataSourcesOf(Service service) => WritableMounts.Of(service.Spec.Template)
         .Select(mount => mount.Source).Where(MountSources.MayHoldData).Distinct();
 }

@@ -20,7 +20,7 @@ internal static class Dependents
 
     private static IEnumerable<string> ReferrerKeys(StateSnapshot state, ServiceId id, ServiceSpec spec) =>
         from name in new[] { spec.Name, id.Value }
-        from prefix in new[] { Claim.OnSource(spec.Namespace, name), Claim.OnAwaited(spec.Namespace, name) }
+        from prefix in new[] { Claim.OnSharedService(spec.Namespace, name), Claim.OnAwaited(spec.Namespace, name) }
         from claim in state.Claims.StartingWith(prefix)
         select claim.Value;
 }

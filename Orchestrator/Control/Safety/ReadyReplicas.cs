@@ -15,12 +15,12 @@ internal sealed class ReadyReplicas
         foreach (var task in state.TasksOf(service.Id).Values)
         {
             var isDesired = task.Desired <= TaskState.Complete; // later states mean "stop"
-            if (!isDesired && !IsDrainedWithData(state, task) && !IsBeingExcluded(state, task))
+            if (!isDesired && !IsDrainedWithData(state, task) && !IsEvictedGlobalTask(state, task))
                 continue;
             slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
             if (!serves(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
-                IsInterruptedByHold |= isDesired && VolumeHolds.Interrupts(state, task);
+                IsInterruptedByVolumeOperation |= isDesired && VolumeHolds.Interrupts(state, task);
             else if (!_ready.TryAdd(task.SlotKey, [task]))
                 _ready[task.SlotKey].Add(task);
         }
@@ -33,7 +33,7 @@ internal sealed class ReadyReplicas
     public int Unavailable => Expected - _ready.Count;
 
     /// <summary>A replica is unavailable because of a backup, restore or move of its volume.</summary>
-    public bool IsInterruptedByHold { get; }
+    public bool IsInterruptedByVolumeOperation { get; }
 
     public IEnumerable<ServiceTask> Tasks => _ready.Values.SelectMany(slot => slot);
 
@@ -52,7 +52,7 @@ internal sealed class ReadyReplicas
     }
 
     /// <summary>A global task that an update or constraint evicts counts as unavailable until it has ended.</summary>
-    private static bool IsBeingExcluded(StateSnapshot state, ServiceTask task) =>
+    private static bool IsEvictedGlobalTask(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);
 

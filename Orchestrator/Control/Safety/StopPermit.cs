@@ -17,7 +17,7 @@ public sealed class StopPermit
     private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
         (_storedCause, _now) = (state.Format >= Formats.Version05 ? cause : StopCause.Unknown, now);
 
-    /// <summary>Charges the budgets. Propose <see cref="AvailabilityGate.Conditions"/> with the stops.</summary>
+    /// <summary>Charges the budgets. Propose <see cref="AvailabilityGate.Preconditions"/> with the stops.</summary>
     /// <param name="waiting">why the tasks may not stop now; null if a permit is returned</param>
     public static StopPermit? Request(
         AvailabilityGate gate, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
@@ -71,18 +71,18 @@ public sealed class StopPermit
     }
 
     /// <summary>A new task that its node prepares, but does not start yet.</summary>
-    public static ServiceTask Prepared(ServiceTask created)
+    public static ServiceTask HoldAtReady(ServiceTask created)
     {
         Invariant.Require(created.Meta.Version == 0, "only a new task is held");
         return created with { Desired = TaskState.Ready };
     }
 
-    public static ServiceTask Started(ServiceTask task) =>
+    public static ServiceTask Start(ServiceTask task) =>
         task.Desired < task.Goal ? task with { Desired = task.Goal } : task; // Running, or Complete for a job
 
     public static ServiceTask ExtendSuspension(ServiceTask task, TimeSpan limit) =>
         task with { Suspension = task.Suspension! with { Limit = limit } };
 
-    public static ServiceTask Resumed(ServiceTask task, DateTimeOffset now) =>
+    public static ServiceTask Resume(ServiceTask task, DateTimeOffset now) =>
         task with { Meta = task.Meta.Touched(now), Suspension = null };
 }

@@ -17,7 +17,7 @@ internal enum BudgetRule
 }
 
 /// <summary>How many tasks may stop at once in a service without a budget, or in one database's services.</summary>
-internal enum Pace
+internal enum StopConcurrency
 {
     None,
 
@@ -32,10 +32,10 @@ internal enum Pace
 /// <param name="PrimaryLast">the primary stops after all affected standbys</param>
 /// <param name="IsFailure">the task's exit counts against restart attempts, backoff limits and updates</param>
 internal readonly record struct StopRule(
-    BudgetRule Budget = Ignored, Pace Pace = Pace.None, bool WaitsForRestore = false, bool PrimaryLast = false,
+    BudgetRule Budget = Ignored, StopConcurrency StopConcurrency = StopConcurrency.None, bool WaitsForRestore = false, bool PrimaryLast = false,
     bool IsFailure = false)
 {
-    public bool MayWait => Budget >= AtLeastOne || Pace != Pace.None || WaitsForRestore || PrimaryLast;
+    public bool MayWait => Budget >= AtLeastOne || StopConcurrency != StopConcurrency.None || WaitsForRestore || PrimaryLast;
 }
 
 /// <summary>Maps each stop cause to the safety rules that apply to it.</summary>
@@ -43,11 +43,11 @@ internal static class StopRules
 {
     public static StopRule Of(StopCause cause) => cause switch
     {
-        StopCause.Update => new(AtLeastOne, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
-        StopCause.Constraints => new(AtLeastOne, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
-        StopCause.Drain => new(Strict, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
-        StopCause.Rebalancing => new(Strict, Pace.Parallelism, WaitsForRestore: true, PrimaryLast: true),
-        StopCause.VolumeCopy => new(Strict, Pace.OneByOne, WaitsForRestore: true),
+        StopCause.Update => new(AtLeastOne, StopConcurrency.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.Constraints => new(AtLeastOne, StopConcurrency.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.Drain => new(Strict, StopConcurrency.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.Rebalancing => new(Strict, StopConcurrency.Parallelism, WaitsForRestore: true, PrimaryLast: true),
+        StopCause.VolumeCopy => new(Strict, StopConcurrency.OneByOne, WaitsForRestore: true),
         // A restored replica of a database may not become ready before the others are restored.
         StopCause.Restore => new(AtLeastOne, WaitsForRestore: true),
         StopCause.Capacity => new(AtLeastOne, WaitsForRestore: true),

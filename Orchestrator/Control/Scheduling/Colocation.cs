@@ -18,12 +18,12 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
     public GroupDependencies DependenciesOf(SchedulingRequest request) => SharedTasks.Of(request, state, table, Placed);
 
     /// <summary>The nodes of the other services that replicate the same database, once per such service.</summary>
-    public IEnumerable<Candidate> NodesOfPeers(SchedulingRequest request)
+    public IEnumerable<Candidate> NodesOfDatabasePeers(SchedulingRequest request)
     {
         if (!request.Spec.Template.HasMounts() || state.Service(request.Service) is not { } service)
             return [];
         return DatabasePeers.OthersOf(state, service).SelectMany(peer =>
-            state.PlacedOf(peer.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()
+            state.TaskCountsByNode(peer.Id).Select(placed => table.Find(placed.Key)).OfType<Candidate>()
                 .Union(Placed.Of(peer.Id).Select(placed => table[placed.Node])));
     }
 

@@ -32,7 +32,7 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
                 refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
         }
         refusals.Sort(StringComparer.Ordinal);
-        var best = fitting.OrderBy(candidate => group.RankOf(candidate).Unmet) // violated soft constraints
+        var best = fitting.OrderBy(candidate => group.RankOf(candidate).SoftViolations) // violated soft constraints
             .ThenBy(candidate => candidate.Node.Id != preferred)
             .ThenBy(candidate =>
                 request.Strategy == SchedulingStrategy.Random ? StableHash.Of(seed + candidate.Node.Key, 0) : 0)

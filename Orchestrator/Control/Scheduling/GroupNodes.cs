@@ -29,15 +29,15 @@ internal sealed class GroupNodes
     private readonly CandidateTable _table;
     private readonly GroupAffinities _affinities;
     private readonly GroupDependencies _dependencies;
-    private readonly long _group;
-    private readonly List<Candidate> _known = [];
+    private readonly long _groupId;
+    private readonly List<Candidate> _groupRanked = [];
 
     /// <summary>Per node, the other services of the same database cluster, to spread its members; or null.</summary>
-    private readonly Dictionary<Candidate, int>? _peers;
+    private readonly Dictionary<Candidate, int>? _databaseMembers;
 
     public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation colocation, RunNetworks networks)
     {
-        (Request, _table, _group, Networks) = (request, table, table.NextGroupId(), networks);
+        (Request, _table, _groupId, Networks) = (request, table, table.NextGroupId(), networks);
         if (request.Strategy == SchedulingStrategy.Usage)
         {
             table.Loads.Activate(colocation.Placed);
@@ -46,13 +46,13 @@ internal sealed class GroupNodes
         (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
             foreach (var node in _affinities.NodesWithOwnRank())
-                Track(table[node]);
+                MarkKnown(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
-            Track(table[node]);
-        foreach (var node in colocation.NodesOfPeers(request))
+            MarkKnown(table[node]);
+        foreach (var node in colocation.NodesOfDatabasePeers(request))
         {
-            _peers ??= [];
-            _peers[Track(node)] = _peers.GetValueOrDefault(node) + 1;
+            _databaseMembers ??= [];
+            _databaseMembers[MarkKnown(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
         }
     }
 
@@ -67,9 +67,9 @@ internal sealed class GroupNodes
     public PressureAllowance? Pressure { get; private set; }
 
     /// <summary>The group's unique number within the table, from 1.</summary>
-    public long Group => _group;
+    public long Group => _groupId;
 
-    public IReadOnlyList<Candidate> Known => _known;
+    public IReadOnlyList<Candidate> GroupRanked => _groupRanked;
 
     /// <summary>The node resources, such as host ports, that the last <see cref="Place"/> has allocated.</summary>
     public TaskGrant? LastGrant { get; private set; }
@@ -77,7 +77,7 @@ internal sealed class GroupNodes
     public GroupNodes LoadFromState(StateSnapshot state, DateTimeOffset now)
     {
         Pressure = new PressureAllowance(state, _table);
-        foreach (var (node, count) in state.PlacedOf(Request.Service))
+        foreach (var (node, count) in state.TaskCountsByNode(Request.Service))
             AddTasks(node, count);
         var failures = state.FailuresOf(Request.Service);
         if (!failures.IsEmpty)
@@ -89,14 +89,14 @@ internal sealed class GroupNodes
     public void AddTasks(string node, int count)
     {
         if (_table.Find(node) is { } candidate)
-            Track(candidate).AddTasks(count);
+            MarkKnown(candidate).AddTasks(count);
     }
 
     /// <summary>Records a task that is being replaced. It counts for limits, but not for the spread.</summary>
     public void AddLeaving(string node)
     {
         if (_table.Find(node) is { } candidate)
-            Track(candidate).AddLeaving();
+            MarkKnown(candidate).AddLeaving();
     }
 
     private void AddFailures(IEnumerable<ServiceTask> tasks, DateTimeOffset now)
@@ -104,22 +104,22 @@ internal sealed class GroupNodes
         foreach (var task in tasks)
             if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
                 && task.NodeId is { } node && _table.Find(node.Value) is { } candidate)
-                Track(candidate).AddFailure();
+                MarkKnown(candidate).AddFailure();
     }
 
     /// <returns>the other nodes whose rank this placement has changed</returns>
     public IReadOnlyList<Candidate> Place(Candidate candidate)
     {
         // Skips one port per failure: a port held by another process would fail every time.
-        LastGrant = Grants.Choose(this, candidate.Node, candidate.Usage, candidate.FailuresIn(_group),
+        LastGrant = Grants.Choose(this, candidate.Node, candidate.Usage, candidate.FailuresIn(_groupId),
             _dependencies.Choose(candidate));
         Occupy(candidate, LastGrant);
-        var unmetBefore = _affinities.DefaultUnmetSoftCount;
+        var unmetBefore = _affinities.UnmetSoftCountWithoutMatch;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
-            Track(_table[node]);
+            MarkKnown(_table[node]);
         // A soft affinity that all nodes met until now lowers the rank of every node without a match.
-        return unmetBefore != _affinities.DefaultUnmetSoftCount ? _known : Candidates(changed);
+        return unmetBefore != _affinities.UnmetSoftCountWithoutMatch ? _groupRanked : Candidates(changed);
     }
 
     /// <summary>Reserves capacity for one of the group's tasks on a node where other tasks are stopping.</summary>
@@ -134,18 +134,18 @@ internal sealed class GroupNodes
     /// <summary>Counts an earlier claim of the service, whose resources are in the node's usage already.</summary>
     public void AddClaim(Candidate candidate)
     {
-        Track(candidate).AddTasks(1);
+        MarkKnown(candidate).AddTasks(1);
         AddToAffinities(candidate);
     }
 
-    public int TasksOn(Candidate candidate) => candidate.TasksIn(_group);
+    public int TasksOn(Candidate candidate) => candidate.TasksIn(_groupId);
 
     /// <summary>The task count used for spreading.</summary>
-    public int StayingOn(Candidate candidate) => candidate.StayingIn(_group);
+    public int StayingOn(Candidate candidate) => candidate.StayingIn(_groupId);
 
-    public bool IsKnown(Candidate candidate) => candidate.HasCountersFor(_group);
+    public bool IsGroupRanked(Candidate candidate) => candidate.HasCountersFor(_groupId);
 
-    /// <summary>Only <see cref="Known"/> nodes can satisfy the affinities or dependencies.</summary>
+    /// <summary>Only <see cref="GroupRanked"/> nodes can satisfy the affinities or dependencies.</summary>
     public bool RequiresMatch => _affinities.RequiresMatch || !_dependencies.IsEmpty;
 
     public bool MeetsAffinities(Candidate candidate) => _affinities.AreMet(candidate);
@@ -161,8 +161,8 @@ internal sealed class GroupNodes
     /// <summary>Lower is better. Dependencies that have their even share of tasks count as an unmet rule.</summary>
     public GroupRank RankOf(Candidate candidate)
     {
-        var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_group));
-        var unmet = rank.Unmet + _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0);
+        var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_groupId));
+        var unmet = rank.SoftViolations + _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0);
         // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
         var usesLoad = Request.Demand is not null; // set only by the usage strategy
         var spreads = usesLoad ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
@@ -170,14 +170,14 @@ internal sealed class GroupNodes
         var penalty = usesLoad && !spreads ? ReplicasPenalty(candidate) : 0;
         return new GroupRank(
             Failures: failures >= FailureThreshold ? failures : 0,
-            Unmet: unmet,
-            TasksOfService: tasks + (_peers?.GetValueOrDefault(candidate) ?? 0),
-            PoolRank: rank with { Unmet = 0, Share = rank.Share + penalty });
+            SoftViolations: unmet,
+            TasksOfService: tasks + (_databaseMembers?.GetValueOrDefault(candidate) ?? 0),
+            CachedRank: rank with { SoftViolations = 0, Share = rank.Share + penalty });
     }
 
     /// <param name="rank">the node's rank in the pool</param>
-    public GroupRank RankOfUnknown(NodeRank rank) =>
-        new(0, rank.Unmet + _affinities.DefaultUnmetSoftCount, 0, rank with { Unmet = 0 });
+    public GroupRank RankOfPoolRanked(NodeRank rank) =>
+        new(0, rank.SoftViolations + _affinities.UnmetSoftCountWithoutMatch, 0, rank with { SoftViolations = 0 });
 
     private long ReplicasPenalty(Candidate candidate) =>
         AllReplicasPenalty * StayingOn(candidate) / Math.Max(1, Request.Replicas - 1);
@@ -185,7 +185,7 @@ internal sealed class GroupNodes
     private void AddToAffinities(Candidate candidate)
     {
         foreach (var node in _affinities.Place(candidate))
-            Track(_table[node]);
+            MarkKnown(_table[node]);
     }
 
     private void Occupy(Candidate candidate, TaskGrant? grant)
@@ -193,15 +193,15 @@ internal sealed class GroupNodes
         candidate.Usage = candidate.Usage.With(Request.Spec, grant, +1);
         if (_table.Loads.IsActive)
             _table.Loads.Add(candidate, Request);
-        Track(candidate).AddTasks(1);
+        MarkKnown(candidate).AddTasks(1);
     }
 
     private Candidate[] Candidates(List<int> nodes) => nodes.Count == 0 ? [] : [.. nodes.Select(node => _table[node])];
 
-    private Candidate Track(Candidate candidate)
+    private Candidate MarkKnown(Candidate candidate)
     {
-        if (candidate.UseCountersFor(_group))
-            _known.Add(candidate);
+        if (candidate.UseCountersFor(_groupId))
+            _groupRanked.Add(candidate);
         return candidate;
     }
 }

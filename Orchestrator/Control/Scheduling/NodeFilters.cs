@@ -51,8 +51,8 @@ internal static class NodeFilters
         ClusterFilter("lost network", (group, _) => group.Request.MissingNetwork is null,
             WakeEvents.None, NetworkRefusals.LostNetwork),
         ClusterFilter("encryption", CanBeEncrypted, WakeEvents.NodeNetworks, NetworkRefusals.Encryption),
-        ClusterFilter("addresses", HasAddresses, WakeEvents.TaskEnds, NetworkRefusals.Addresses),
-        ClusterFilter("published ports", HasPortsInCluster, WakeEvents.TaskEnds, NetworkRefusals.PublishedPort),
+        ClusterFilter("addresses", HasFreeIpAddresses, WakeEvents.TaskEnds, NetworkRefusals.Addresses),
+        ClusterFilter("published ports", AvoidsIngressPorts, WakeEvents.TaskEnds, NetworkRefusals.PublishedPort),
         // The scheduler only tries nodes that have the task's volumes. This filter supplies the reason for the others.
         Filter("volumes", FilterScope.Slot, HasVolumes, "volume not on",
             WakeEvents.Volumes, (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail),
@@ -82,7 +82,7 @@ internal static class NodeFilters
             WakeEvents.NodeReady, (_, candidate) => RefusalDetails.PullPolicy(candidate)),
         Filter("pushed image", FilterScope.Fixed, RunsPushedImages, "pushed images not supported on",
             WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.PushedImages(candidate)),
-        SecurityFilters.Version,
+        SecurityFilters.AgentVersion,
         SecurityFilters.HostAccess,
         Filter("secrets and configs", FilterScope.Fixed, SupportsFiles, "secrets and configs not supported on",
             WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Files(candidate)),
@@ -91,7 +91,7 @@ internal static class NodeFilters
         Filter("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
             "swarmnet is too old on", WakeEvents.NodeReady,
             (group, candidate) => RefusalDetails.Version(candidate, MissingFeature(group, candidate)!)),
-        Filter("ports", FilterScope.Group, HasPortsFree, "host-mode port already in use on",
+        Filter("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",
             WakeEvents.TaskEnds | WakeEvents.NodeLabels, RefusalDetails.Ports),
         Filter("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
             WakeEvents.TaskEnds, RefusalDetails.Replicas),
@@ -149,8 +149,8 @@ internal static class NodeFilters
     {
         if (request.ReservesNothing)
             return true;
-        if (!Fits(request.NanoCpus, usage.NanoCpus, capacity.NanoCpus)
-            || !Fits(request.MemoryBytes, usage.MemoryBytes, capacity.MemoryBytes))
+        if (!HasRoomFor(request.NanoCpus, usage.NanoCpus, capacity.NanoCpus)
+            || !HasRoomFor(request.MemoryBytes, usage.MemoryBytes, capacity.MemoryBytes))
             return false;
         foreach (var wanted in request.Generic)
             if (wanted.Count > Grants.FreeOf(wanted.Kind, capacity, usage))
@@ -158,7 +158,7 @@ internal static class NodeFilters
         return true;
     }
 
-    public static bool Fits(long wanted, long used, long capacity) => wanted == 0 || wanted <= capacity - used;
+    public static bool HasRoomFor(long wanted, long used, long capacity) => wanted == 0 || wanted <= capacity - used;
 
     private static bool MeetsConstraints(GroupNodes group, Candidate candidate)
     {
@@ -184,11 +184,11 @@ internal static class NodeFilters
     private static bool CanBeEncrypted(GroupNodes group, Candidate candidate) =>
         group.Request.EncryptedNetwork is null || group.Networks.UnencryptedNodes.IsEmpty;
 
-    private static bool HasAddresses(GroupNodes group, Candidate candidate) =>
+    private static bool HasFreeIpAddresses(GroupNodes group, Candidate candidate) =>
         group.Request.Networks.IsEmpty || group.Networks.FirstFull(group.Request.Networks) is null;
 
     /// <summary>Another service's ingress port is taken on every node.</summary>
-    private static bool HasPortsInCluster(GroupNodes group, Candidate candidate)
+    private static bool AvoidsIngressPorts(GroupNodes group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
             if (group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service)
@@ -227,13 +227,13 @@ internal static class NodeFilters
         if (node.Runtime == NodeDescription.ProcessRuntime && !node.Abilities.HasFlag(AgentAbilities.Volumes)
             && request.Spec.Template.HasMounts())
             return "mounts for process tasks";
-        return request.Needs switch
+        return request.RequiredAbilities switch
         {
             _ when Lacks(AgentAbilities.ProbesAndFencing) => "probes and exclusive tasks",
             _ when Lacks(AgentAbilities.NoNewPrivileges) => "no-new-privileges",
             _ when Lacks(AgentAbilities.Gateway) => "domains, the mesh and network policies",
             _ when Lacks(AgentAbilities.ServiceNames) => "service names",
-            _ when request.Needs.HasFlag(AgentAbilities.ServiceNames) && Lacks(AgentAbilities.DataSafety) =>
+            _ when request.RequiredAbilities.HasFlag(AgentAbilities.ServiceNames) && Lacks(AgentAbilities.DataSafety) =>
                 "service names for single replicas",
             _ when Lacks(AgentAbilities.SecretDrivers) => "secrets with a driver",
             _ when Lacks(AgentAbilities.RoleProbes) => "role probes and primary.SERVICE",
@@ -241,7 +241,7 @@ internal static class NodeFilters
             _ when Lacks(Uploads.Ability) && request.Spec.Template.HasUploads() => Uploads.Feature,
             // Pull policies have their own filter.
             _ => OptionRules.LabelRequiring(
-                request.Needs & ~node.Abilities & ~AgentAbilities.PullPolicies, request.Spec),
+                request.RequiredAbilities & ~node.Abilities & ~AgentAbilities.PullPolicies, request.Spec),
         };
 
         bool Lacks(AgentAbilities ability) => !Supports(ability, group, candidate);
@@ -249,7 +249,7 @@ internal static class NodeFilters
 
     private static string? PodFeatureOf(SchedulingRequest request)
     {
-        if (PodFeatures.FirstOf(request.Spec.Template) is { } feature)
+        if (PodFeatures.FirstUsedBy(request.Spec.Template) is { } feature)
             return feature;
         if (request.HasPodFieldsInFiles)
             return PodFeatures.TemplateFields;
@@ -258,9 +258,9 @@ internal static class NodeFilters
 
     /// <summary>The node's agent reports this feature flag, or the tasks do not need it.</summary>
     private static bool Supports(AgentAbilities ability, GroupNodes group, Candidate candidate) =>
-        (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;
+        (group.Request.RequiredAbilities & ability & ~candidate.Node.Description.Abilities) == 0;
 
-    private static bool HasPortsFree(GroupNodes group, Candidate candidate)
+    private static bool HasFreeHostPorts(GroupNodes group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
             if (!candidate.Usage.IsFree(port) || group.Networks.IsGatewayPort(port, candidate.Node))

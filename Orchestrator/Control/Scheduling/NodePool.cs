@@ -18,14 +18,14 @@ internal sealed class NodePool
     private readonly int[] _heapIndexes;
     private readonly PlacementBranch?[] _leaves;
     private readonly List<int> _parked = [];
-    private int _journalRead;
-    private int _loadsRead;
+    private int _journalPosition;
+    private int _loadChangesPosition;
     private int _loadEpoch;
 
     public NodePool(GroupNodes group, CandidateTable table)
     {
-        (_request, _table, _journalRead) = (group.Request, table, table.Journal.Count);
-        (_loadEpoch, _loadsRead) = (table.Loads.Epoch, table.Loads.Changes.Count);
+        (_request, _table, _journalPosition) = (group.Request, table, table.Journal.Count);
+        (_loadEpoch, _loadChangesPosition) = (table.Loads.Epoch, table.Loads.ChangedNodes.Count);
         _heapIndexes = new int[table.Count];
         Array.Fill(_heapIndexes, RankedNodes.Absent);
         _leaves = new PlacementBranch?[table.Count];
@@ -56,7 +56,7 @@ internal sealed class NodePool
     /// <summary>Null if the node fails the fixed filters.</summary>
     public PlacementBranch? LeafOf(Candidate candidate) => _leaves[candidate.Index];
 
-    public IEnumerable<PlacementBranch> PathTo(Candidate candidate)
+    public IEnumerable<PlacementBranch> BranchesFromRootTo(Candidate candidate)
     {
         var branch = Root;
         yield return branch;
@@ -68,17 +68,17 @@ internal sealed class NodePool
     public void CatchUp(GroupNodes group)
     {
         var ranksByLoad = _request.Demand is not null;
-        if (ranksByLoad && _table.Journal.Count - _journalRead > _table.Count)
-            ReevaluateAll(group);
+        if (ranksByLoad && _table.Journal.Count - _journalPosition > _table.Count)
+            UpdateAllHeapEntries(group);
         else if (ranksByLoad)
             ApplyLoadChanges();
-        for (; _journalRead < _table.Journal.Count; _journalRead++)
+        for (; _journalPosition < _table.Journal.Count; _journalPosition++)
         {
-            var node = _table.Journal[_journalRead];
+            var node = _table.Journal[_journalPosition];
             if (node < 0) // ~index: the node itself has changed, not only its reserved resources
-                Refilter(group, _table[~node]);
+                ReapplyFixedFilters(group, _table[~node]);
             else if (_leaves[node] is not null)
-                Reevaluate(group, _table[node]);
+                UpdateHeapEntry(group, _table[node]);
         }
     }
 
@@ -101,13 +101,13 @@ internal sealed class NodePool
     private void ApplyLoadChanges()
     {
         var loads = _table.Loads;
-        if (_loadEpoch != loads.Epoch || loads.Changes.Count - _loadsRead > _table.Count)
+        if (_loadEpoch != loads.Epoch || loads.ChangedNodes.Count - _loadChangesPosition > _table.Count)
             for (var node = 0; node < _table.Count; node++)
                 Rerank(node);
         else
-            for (; _loadsRead < loads.Changes.Count; _loadsRead++)
-                Rerank(loads.Changes[_loadsRead]);
-        (_loadEpoch, _loadsRead) = (loads.Epoch, loads.Changes.Count);
+            for (; _loadChangesPosition < loads.ChangedNodes.Count; _loadChangesPosition++)
+                Rerank(loads.ChangedNodes[_loadChangesPosition]);
+        (_loadEpoch, _loadChangesPosition) = (loads.Epoch, loads.ChangedNodes.Count);
     }
 
     private void Rerank(int node)
@@ -117,30 +117,30 @@ internal sealed class NodePool
     }
 
     /// <summary>For a pool that was not used while the journal grew longer than the table.</summary>
-    private void ReevaluateAll(GroupNodes group)
+    private void UpdateAllHeapEntries(GroupNodes group)
     {
-        for (; _journalRead < _table.Journal.Count; _journalRead++)
+        for (; _journalPosition < _table.Journal.Count; _journalPosition++)
         {
-            var node = _table.Journal[_journalRead];
+            var node = _table.Journal[_journalPosition];
             if (node < 0)
-                Refilter(group, _table[~node]);
+                ReapplyFixedFilters(group, _table[~node]);
         }
         foreach (var candidate in _table.All)
             if (_leaves[candidate.Index] is not null)
-                Reevaluate(group, candidate);
-        (_loadEpoch, _loadsRead) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
+                UpdateHeapEntry(group, candidate);
+        (_loadEpoch, _loadChangesPosition) = (_table.Loads.Epoch, _table.Loads.ChangedNodes.Count);
     }
 
-    private void Refilter(GroupNodes group, Candidate candidate)
+    private void ReapplyFixedFilters(GroupNodes group, Candidate candidate)
     {
         if (_heapIndexes[candidate.Index] != RankedNodes.Absent)
             _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
         _leaves[candidate.Index] = NodeFilters.Fixed.PassAll(group, candidate) ? LeafFor(candidate) : null;
         if (_leaves[candidate.Index] is not null)
-            Reevaluate(group, candidate);
+            UpdateHeapEntry(group, candidate);
     }
 
-    private void Reevaluate(GroupNodes group, Candidate candidate)
+    private void UpdateHeapEntry(GroupNodes group, Candidate candidate)
     {
         var nodes = _leaves[candidate.Index]!.Nodes;
         var isInHeap = _heapIndexes[candidate.Index] != RankedNodes.Absent;

@@ -1,11 +1,11 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>A node's score, cached for all tasks with the same requirements. Lower is better, field by field.</summary>
-/// <param name="Unmet">the number of violated soft constraints</param>
+/// <param name="SoftViolations">the number of violated soft constraints</param>
 /// <param name="Share">millionths of the requested resources (CPU, memory) reserved after placement, summed; negative
 /// for binpack; for the usage strategy, the node's load after placement</param>
 /// <param name="Tasks">negative for binpack</param>
-internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong TieBreaker) : IComparable<NodeRank>
+internal readonly record struct NodeRank(int SoftViolations, long Share, int Tasks, ulong TieBreaker) : IComparable<NodeRank>
 {
     private const double Scale = 1_000_000;
 
@@ -24,8 +24,8 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
 
     public int CompareTo(NodeRank other)
     {
-        if (Unmet != other.Unmet)
-            return Unmet.CompareTo(other.Unmet);
+        if (SoftViolations != other.SoftViolations)
+            return SoftViolations.CompareTo(other.SoftViolations);
         if (Share != other.Share)
             return Share.CompareTo(other.Share);
         return Tasks != other.Tasks ? Tasks.CompareTo(other.Tasks) : TieBreaker.CompareTo(other.TieBreaker);
@@ -49,9 +49,9 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
 
 /// <summary>A node's rank for the next task of one group: a batch of identical pending tasks.</summary>
 /// <param name="Failures">the service's recent failures on the node; 0 below the threshold</param>
-/// <param name="Unmet">violated soft constraints and soft affinities</param>
+/// <param name="SoftViolations">violated soft constraints and soft affinities</param>
 /// <param name="TasksOfService">0 if the strategy ignores it</param>
-internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfService, NodeRank PoolRank)
+internal readonly record struct GroupRank(int Failures, int SoftViolations, int TasksOfService, NodeRank CachedRank)
     : IComparable<GroupRank>
 {
     public int CompareTo(GroupRank other)
@@ -61,12 +61,12 @@ internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfSe
             return order;
         return TasksOfService != other.TasksOfService
             ? TasksOfService.CompareTo(other.TasksOfService)
-            : PoolRank.CompareTo(other.PoolRank);
+            : CachedRank.CompareTo(other.CachedRank);
     }
 
     /// <summary>Compares the criteria that take precedence over spreading across branches.</summary>
     public int ComparePenalties(GroupRank other) =>
-        Failures != other.Failures ? Failures.CompareTo(other.Failures) : Unmet.CompareTo(other.Unmet);
+        Failures != other.Failures ? Failures.CompareTo(other.Failures) : SoftViolations.CompareTo(other.SoftViolations);
 }
 
 /// <summary>The rank of a branch: the nodes with one label value of a spread preference, such as a zone.</summary>

@@ -44,16 +44,16 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? fitsOtherNode = null;
         foreach (var task in state.TasksOf(group.Request.Service).Values.Where(state.IsUnplaced))
-            if (LastPlacedOf(task) is { NodeId: { } node, Eviction: null } // an evicted task must leave its node
+            if (PlacedPredecessorOf(task) is { NodeId: { } node, Eviction: null } // an evicted task must leave its node
                 && (IsPinned(task, node, group) || !(fitsOtherNode ??= FitsOtherNode(group))))
                 limits[node.Value] = limits.GetValueOrDefault(node.Value) + 1;
-        foreach (var (node, count) in state.PlacedOf(group.Request.Service))
+        foreach (var (node, count) in state.TaskCountsByNode(group.Request.Service))
             if (limits.TryGetValue(node, out var replacements))
                 limits[node] = replacements + count;
         return limits;
     }
 
-    private ServiceTask? LastPlacedOf(ServiceTask? task)
+    private ServiceTask? PlacedPredecessorOf(ServiceTask? task)
     {
         for (var step = 0; step < MaxPredecessors && task is { NodeId: null }; step++)
             task = task.Restart is { } restart ? state.Task(restart.Replaces) : null;

@@ -36,7 +36,7 @@ internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ul
         {
             if (!NodeFilters.All.PassAll(group, candidate))
                 continue;
-            var unmet = group.RankOf(candidate).Unmet;
+            var unmet = group.RankOf(candidate).SoftViolations;
             if (unmet < fewest)
             {
                 best.Clear();

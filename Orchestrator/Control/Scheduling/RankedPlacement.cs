@@ -14,15 +14,15 @@ internal sealed class RankedPlacement
     private readonly CandidateTable _table;
 
     /// <summary>An upper bound on the pool-ranked nodes. At 0 the pool is not searched.</summary>
-    private int _unknownCount = int.MaxValue;
+    private int _poolRankedCount = int.MaxValue;
 
     public RankedPlacement(GroupNodes group, NodePool pool, CandidateTable table)
     {
         (_group, _pool, _table) = (group, pool, table);
         pool.CatchUp(group);
         pool.UnparkAll(group);
-        if (group.Known.Count > 0)
-            EnqueueKnown();
+        if (group.GroupRanked.Count > 0)
+            EnqueueGroupRanked();
     }
 
     /// <returns>null when no node is left</returns>
@@ -64,13 +64,13 @@ internal sealed class RankedPlacement
     /// <summary>Discards unusable entries from the top of both heaps, and returns the better top's rank.</summary>
     private GroupRank? BestOfLeaf(PlacementBranch leaf)
     {
-        while (HasUnknown(leaf) && !IsUnknownAndFits(_table[leaf.Nodes.Top]))
+        while (HasPoolRanked(leaf) && !IsPoolRankedAndFits(_table[leaf.Nodes.Top]))
             _pool.ParkTop(leaf);
         // A node is enqueued again when its rank changes, so outdated entries are dropped here.
         while (leaf.GroupRanked.TryPeek(out var candidate, out var queuedRank)
             && !(Fits(candidate) && _group.RankOf(candidate) == queuedRank))
             leaf.GroupRanked.Dequeue();
-        GroupRank? ofPool = HasUnknown(leaf) ? _group.RankOfUnknown(leaf.Nodes.TopRank) : null;
+        GroupRank? ofPool = HasPoolRanked(leaf) ? _group.RankOfPoolRanked(leaf.Nodes.TopRank) : null;
         if (!leaf.GroupRanked.TryPeek(out _, out var ofGroup))
             return ofPool;
         return ofPool is { } rank && rank.CompareTo(ofGroup) < 0 ? rank : ofGroup;
@@ -80,11 +80,11 @@ internal sealed class RankedPlacement
     private Candidate Take(PlacementBranch leaf)
     {
         var hasTop = leaf.GroupRanked.TryPeek(out var top, out var rank);
-        if (HasUnknown(leaf) && (!hasTop || _group.RankOfUnknown(leaf.Nodes.TopRank).CompareTo(rank) < 0))
+        if (HasPoolRanked(leaf) && (!hasTop || _group.RankOfPoolRanked(leaf.Nodes.TopRank).CompareTo(rank) < 0))
         {
             var best = _table[leaf.Nodes.Top];
             _pool.ParkTop(leaf);
-            _unknownCount--;
+            _poolRankedCount--;
             return best;
         }
         Invariant.Require(hasTop, "a branch that has a best rank has a node");
@@ -92,18 +92,18 @@ internal sealed class RankedPlacement
         return top!;
     }
 
-    private void EnqueueKnown()
+    private void EnqueueGroupRanked()
     {
-        _unknownCount = _pool.Count - _group.Known.Count(_pool.Contains);
+        _poolRankedCount = _pool.Count - _group.GroupRanked.Count(_pool.Contains);
         if (_group.Request.SpreadKeys.IsEmpty) // the root is the only leaf, so its heap is built in one pass
         {
             _pool.Root.BeginGroup(_group.Group);
-            _pool.Root.GroupRanked.EnqueueRange(_group.Known
+            _pool.Root.GroupRanked.EnqueueRange(_group.GroupRanked
                 .Where(candidate => _pool.LeafOf(candidate) is not null && Fits(candidate))
                 .Select(candidate => (candidate, _group.RankOf(candidate))));
             return;
         }
-        foreach (var candidate in _group.Known)
+        foreach (var candidate in _group.GroupRanked)
         {
             Enqueue(candidate);
             AddTasksToBranches(candidate, _group.StayingOn(candidate));
@@ -120,17 +120,17 @@ internal sealed class RankedPlacement
 
     private void AddTasksToBranches(Candidate candidate, int tasks)
     {
-        foreach (var branch in _pool.PathTo(candidate))
+        foreach (var branch in _pool.BranchesFromRootTo(candidate))
         {
             branch.BeginGroup(_group.Group);
             branch.Tasks += tasks;
         }
     }
 
-    private bool HasUnknown(PlacementBranch leaf) => _unknownCount > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
+    private bool HasPoolRanked(PlacementBranch leaf) => _poolRankedCount > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
 
-    private bool IsUnknownAndFits(Candidate candidate) =>
-        !_group.IsKnown(candidate) && NodeFilters.Group.PassAll(_group, candidate);
+    private bool IsPoolRankedAndFits(Candidate candidate) =>
+        !_group.IsGroupRanked(candidate) && NodeFilters.Group.PassAll(_group, candidate);
 
     private bool Fits(Candidate candidate) =>
         NodeFilters.Capacity.PassAll(_group, candidate) && NodeFilters.Group.PassAll(_group, candidate);

@@ -39,10 +39,10 @@ internal sealed class RetainedResources
             return null;
         foreach (var stopped in AvailabilityGate.WithOwners(state, old))
         {
-            var next = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
-            var isUpdated = next is not null && next != stopped.Revision
+            var nextRevision = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
+            var isStoppedByUpdate = nextRevision is not null && nextRevision != stopped.Revision
                 && stopped is { Eviction: null, Desired: TaskState.Shutdown };
-            if (isUpdated || VolumeHolds.EvictedByHold(stopped)) // evicted for a backup, restore or move
+            if (isStoppedByUpdate || VolumeHolds.EvictedByHold(stopped)) // evicted for a backup, restore or move
                 return old;
         }
         return null;
@@ -52,12 +52,12 @@ internal sealed class RetainedResources
     /// <param name="isNext">whether the replacement is about to be placed</param>
     public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
     {
-        foreach (var entry in _released.Where(entry => !_placed.Contains(entry.For.Id)))
+        foreach (var entry in _released.Where(entry => !_placed.Contains(entry.Beneficiary.Id)))
             SetReserved(entry, true);
         _released.Clear();
         foreach (var entry in _byService.GetValueOrDefault(service) ?? [])
         {
-            if (!entry.IsReserved || entry.For.NodeId is not null || !isNext(entry.For))
+            if (!entry.IsReserved || entry.Beneficiary.NodeId is not null || !isNext(entry.Beneficiary))
                 continue;
             SetReserved(entry, false);
             _released.Add(entry);
@@ -74,7 +74,7 @@ internal sealed class RetainedResources
     public void CountTasksIn(GroupNodes group)
     {
         if (_byService.TryGetValue(group.Request.Service, out var all))
-            foreach (var entry in all.Where(entry => entry.IsReserved && entry.For.ServiceId == group.Request.Service))
+            foreach (var entry in all.Where(entry => entry.IsReserved && entry.Beneficiary.ServiceId == group.Request.Service))
                 group.AddClaim(entry.Node);
     }
 
@@ -131,8 +131,8 @@ internal sealed class RetainedResources
         _table.Journal.Add(entry.Node.Index);
     }
 
-    /// <param name="For">the replacement, or the moving task itself until it has ended</param>
-    private sealed record Reservation(ServiceTask For, ServiceTask Stopped, Candidate Node)
+    /// <param name="Beneficiary">the replacement, or the moving task itself until it has ended</param>
+    private sealed record Reservation(ServiceTask Beneficiary, ServiceTask Stopped, Candidate Node)
     {
         public bool IsReserved { get; set; }
     }

@@ -35,7 +35,7 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
         if (state.Claims.TryGetValue(Claim.Port(port.Protocol, port.Number), out var owner))
             return state.Service(new ServiceId(owner));
         var isOnAllNodes = _gateway.Constraints.IsEmpty && _gateway.Uses(port.Protocol, port.Number);
-        return isOnAllNodes ? RouteIndex.Of(state).AnyOwner() : null;
+        return isOnAllNodes ? RouteIndex.Of(state).AnyServiceWithDomain() : null;
     }
 
     public bool IsGatewayPort(HostPort port, Node node) =>

@@ -56,7 +56,7 @@ public sealed class Scheduler
     public TimeSpan StackDelay { get; init; }
 
     /// <summary>The events that could unblock a task that the last decision could not place.</summary>
-    public WakeEvents Awaited { get; private set; } = WakeEvents.All;
+    public WakeEvents AwaitedEvents { get; private set; } = WakeEvents.All;
 
     /// <param name="now">the end of the window for recent task failures</param>
     /// <param name="seed">for the random strategy</param>
@@ -76,10 +76,10 @@ public sealed class Scheduler
         };
         var previous = _awaitedEvents;
         _awaitedEvents = [];
-        var hasQueues = QueueShares.AreEnabled(state);
+        var usesFairShare = QueueShares.AreEnabled(state);
         // Forming a group is expensive, and only fair-share queues need the groups that stay pending.
-        var groups = GroupsOf(tasks, state, skip: range => !hasQueues && CanSkip(range, occurred));
-        if (hasQueues)
+        var groups = GroupsOf(tasks, state, skip: range => !usesFairShare && CanSkip(range, occurred));
+        if (usesFairShare)
         {
             var queues = new QueueRun(state, run, tasks, groups, _awaitedEvents);
             // Groups that await queue events are always retried: each decision must reserve their capacity again.
@@ -92,7 +92,7 @@ public sealed class Scheduler
             PackLargestFirst(groups, _table);
             PlaceInOrder(run, tasks, groups);
         }
-        Awaited = _awaitedEvents.Values.Aggregate(WakeEvents.None, (all, awaited) => all | awaited);
+        AwaitedEvents = _awaitedEvents.Values.Aggregate(WakeEvents.None, (all, awaited) => all | awaited);
         return run.ToDecision(tasks);
 
         bool CanSkip(Range range, WakeEvents events) => StaysPending(tasks.AsSpan(range), state, previous, events);
@@ -124,7 +124,7 @@ public sealed class Scheduler
     {
         var key = (group[0].ServiceId, group[0].Revision);
         if (!previous.TryGetValue(key, out var awaited) || (awaited & occurred) != 0
-            || Priority.Of(state, group[0]).MayEvict) // each decision must reserve the preempted capacity again
+            || Priority.Of(state, group[0]).MayPreempt) // each decision must reserve the preempted capacity again
             return false;
         foreach (var task in group)
             if (task.Status.Error.Length == 0)
@@ -139,17 +139,17 @@ public sealed class Scheduler
     {
         // A growing list would leave large arrays behind, which only a full collection frees.
         var services = 0;
-        for (var at = 0; at < tasks.Length; at = EndOf(tasks, at, HaveSameService))
+        for (var at = 0; at < tasks.Length; at = EndOfRun(tasks, at, HaveSameService))
             services++;
         var groups = new List<TaskGroup>(services);
         for (int start = 0, end; start < tasks.Length; start = end) // each service
         {
-            end = EndOf(tasks, start, HaveSameService);
+            end = EndOfRun(tasks, start, HaveSameService);
             if (end - start > 1)
                 Array.Sort(tasks, start, end - start, BySlot);
             for (int from = start, to; from < end; from = to) // each revision
             {
-                to = EndOf(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
+                to = EndOfRun(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
                 if (!skip(from..to))
                     groups.Add(CreateGroup(tasks[from], from, to, state));
             }
@@ -195,7 +195,7 @@ public sealed class Scheduler
     private static bool HaveSameService(ServiceTask a, ServiceTask b) => a.ServiceId == b.ServiceId;
 
     /// <summary>The index after the last consecutive task that matches the one at the start index.</summary>
-    private static int EndOf(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> matches)
+    private static int EndOfRun(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> matches)
     {
         var end = start + 1;
         while (end < tasks.Length && matches(tasks[start], tasks[end]))
@@ -212,8 +212,8 @@ public sealed class Scheduler
 }
 
 /// <summary>The identical tasks at indexes [<paramref name="From"/>, <paramref name="To"/>).</summary>
-/// <param name="Since">the first task's creation time, in ticks; 0 during an update, to sort first</param>
-internal readonly record struct TaskGroup(SchedulingRequest Request, long Since, int From, int To)
+/// <param name="PendingSince">the first task's creation time, in ticks; 0 during an update, to sort first</param>
+internal readonly record struct TaskGroup(SchedulingRequest Request, long PendingSince, int From, int To)
     : IComparable<TaskGroup>
 {
     public Priority Priority { get; init; }
@@ -235,6 +235,6 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Since,
     {
         if (Priority.Level != other.Priority.Level)
             return other.Priority.Level.CompareTo(Priority.Level);
-        return Since != other.Since ? Since.CompareTo(other.Since) : From.CompareTo(other.From);
+        return PendingSince != other.PendingSince ? PendingSince.CompareTo(other.PendingSince) : From.CompareTo(other.From);
     }
 }

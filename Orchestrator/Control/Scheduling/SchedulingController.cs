@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>Schedules pending tasks when one may fit. As in kube-scheduler, events retry refused tasks.</summary>
 public sealed class SchedulingController : IController
 {
-    private const string Pending = "pending";
+    private const string PendingTasksKey = "pending";
 
     /// <summary>The size of one transaction of assignments. Batches bound log entries and the work lost to a conflict.
     /// Smaller ones cost more: each lists its nodes and copies the state that it changes.</summary>
@@ -16,7 +16,7 @@ public sealed class SchedulingController : IController
     /// <summary>The estimated size of an assigned task: IDs, timestamps and a status message.</summary>
     private const int RowBytes = 400;
 
-    private const int AttemptBytes = 16;
+    private const int RestartAttemptBytes = 16;
 
     /// <summary>A network ID, and the longest IPv4 and IPv6 addresses.</summary>
     private const int AddressBytes = 90;
@@ -32,7 +32,7 @@ public sealed class SchedulingController : IController
     /// <summary>The kinds of change since the last decision that may let a task fit. Initially all.</summary>
     private WakeEvents _events = WakeEvents.All;
 
-    private StateSnapshot _decidedOn = StateSnapshot.Empty;
+    private StateSnapshot _lastDecisionState = StateSnapshot.Empty;
     private ImmutableArray<Placed> _lastPlaced = [];
 
     public string Name => "scheduler";
@@ -48,21 +48,21 @@ public sealed class SchedulingController : IController
         if (change.Keys is not { } keys)
         {
             _events = WakeEvents.All;
-            return [Pending];
+            return [PendingTasksKey];
         }
         var hasNewWork = false;
         foreach (var key in keys)
             hasNewWork |= RecordEvents(key, change.Snapshot, before);
-        var mayUnblockTask = (_events & _scheduler.Awaited) != 0;
-        return hasNewWork || mayUnblockTask ? [Pending] : [];
+        var mayUnblockTask = (_events & _scheduler.AwaitedEvents) != 0;
+        return hasNewWork || mayUnblockTask ? [PendingTasksKey] : [];
     }
 
     /// <returns>true if a task became pending, or must be retried because its service was relabelled</returns>
     private bool RecordEvents(ChangedKey key, StateSnapshot after, StateSnapshot before)
     {
         // A change may have been reverted between the snapshots, so also compare with the last decision's state.
-        if (_decidedOn.Index > before.Index)
-            _events |= SchedulingEvents.Of(key, after, _decidedOn);
+        if (_lastDecisionState.Index > before.Index)
+            _events |= SchedulingEvents.Of(key, after, _lastDecisionState);
         if (key.Table == Table.Tasks)
         {
             var (task, old) = (after.Task(new(key.Key)), before.Task(new(key.Key)));
@@ -80,7 +80,7 @@ public sealed class SchedulingController : IController
             _events = WakeEvents.All;
         var decision = _scheduler.Decide(
             context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
-        (_events, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
+        (_events, _lastDecisionState, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
         var placed = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
         var preempted = decision.Preempted.Select(item => Evict(item, RefusalOf(item.For, decision), context.Now));
         var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet(); // Evict stores their reasons
@@ -98,7 +98,7 @@ public sealed class SchedulingController : IController
         var nodes = new HashSet<Node>(ReferenceEqualityComparer.Instance);
         for (var at = 0; at < placed.Length; at++)
         {
-            bytes += RowBytes + (AttemptBytes * (placed[at].Task.Restart?.Attempts.Length ?? 0))
+            bytes += RowBytes + (RestartAttemptBytes * (placed[at].Task.Restart?.Attempts.Length ?? 0))
                 + (AddressBytes * placed[at].Addresses.Length) + (RowBytes * placed[at].Volumes.Length);
             nodes.Add(placed[at].Node);
             if (bytes < BatchBytes && nodes.Count < MaxNodesPerBatch && at + 1 < placed.Length)

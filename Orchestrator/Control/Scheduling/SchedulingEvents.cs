@@ -38,14 +38,14 @@ internal static class SchedulingEvents
     /// <summary>A new name or label may satisfy a task's affinity. A changed priority may allow preemption.</summary>
     private static WakeEvents OfService(Service? service, Service? old)
     {
-        var events = Releases(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
+        var events = ReleasesAddressOrPort(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
         if (!LabelsDiffer(service, old))
             return events;
         return PriorityOf(service) == PriorityOf(old) ? events | WakeEvents.TaskPlaced : WakeEvents.All;
     }
 
     /// <summary>Whether the service has released a virtual IP or a cluster-wide port.</summary>
-    private static bool Releases(Service? old, Service? service) => old is not null
+    private static bool ReleasesAddressOrPort(Service? old, Service? service) => old is not null
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
             || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any()
             || (GatewayOptions.Domains.IsSet(old.Spec)

@@ -36,7 +36,7 @@ public sealed class SchedulingRequest
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
         Restrictions = spec.Restrictions | current.Restrictions;
-        Needs = AbilitiesOfSettings(current, state) | AbilitiesFor(spec, state);
+        RequiredAbilities = AbilitiesOfSettings(current, state) | AbilitiesOfTemplate(spec, state);
         Dependencies = Core.Model.Dependencies.Of(spec);
         Strategy = StrategyOf(current, state);
         Replicas = (int)Math.Min(int.MaxValue, current.Mode.Concurrency);
@@ -98,7 +98,7 @@ public sealed class SchedulingRequest
     public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
     /// <summary>The features that the node's agent must support.</summary>
-    public AgentAbilities Needs { get; }
+    public AgentAbilities RequiredAbilities { get; }
 
     /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
     public bool HasPodFieldsInFiles { get; }
@@ -134,7 +134,7 @@ public sealed class SchedulingRequest
             var hasExtraSubnets = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
             var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
-            var needsFeatures = Needs != AgentAbilities.None || Restrictions != HostRestrictions.None;
+            var needsFeatures = RequiredAbilities != AgentAbilities.None || Restrictions != HostRestrictions.None;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsFeatures && !hasMounts && !isPushed;
             var rest = isUnconstrained ? "" : Joined(
                 Constraints.Select(constraint => constraint?.Text ?? ""),
@@ -143,8 +143,8 @@ public sealed class SchedulingRequest
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
                 NetworkKind(),
-                [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
-            return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.Class ?? 0, rest);
+                [$"{(int)RequiredAbilities}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
+            return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.SizeKey ?? 0, rest);
         }
     }
 
@@ -162,12 +162,12 @@ public sealed class SchedulingRequest
     private AgentAbilities AbilitiesOfSettings(ServiceSpec current, StateSnapshot state) =>
         OptionRules.RequiredAbilities(Spec, current) | SecurityFilters.RequiredAbilities(Spec, Restrictions)
         | GatewayNeeds.Of(state, current, Networks) | ServiceNameNeeds.Of(state, Networks)
-        | PrimaryNameNeeds.Of(state, Networks);
+        | PrimaryDnsRequirement.Of(state, Networks);
 
     /// <summary>One line per agent feature that the spec uses. <c>Teams</c> is the support for namespaces.</summary>
-    private AgentAbilities AbilitiesFor(ServiceSpec spec, StateSnapshot state) =>
+    private AgentAbilities AbilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
         (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentAbilities.Teams : 0)
-        | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
+        | (PodFeatures.FirstUsedBy(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
         | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
         | (spec.Template.UsesFiles() ? AgentAbilities.TaskFiles : 0)
         | (spec.Template.HasUploads() ? Uploads.Ability : 0)

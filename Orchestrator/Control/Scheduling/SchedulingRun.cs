@@ -100,7 +100,7 @@ internal sealed class SchedulingRun(
 
     private WakeEvents PlaceWithoutVolumes(BatchContext context)
     {
-        var (batch, placeNext) = (context.Batch, PlacementOf(context.Group, context.Batch));
+        var (batch, placeNext) = (context.Batch, NodePickerFor(context.Group, context.Batch));
         for (var at = batch.From; at < batch.To; at++)
             if (!TryPlaceAnywhere(context, at, placeNext))
                 return RefuseAll(context, [.. Enumerable.Range(at, batch.To - at)]);
@@ -125,7 +125,7 @@ internal sealed class SchedulingRun(
 
     private WakeEvents PlaceUntied(BatchContext context, List<int> untied)
     {
-        var placeNext = PlacementOf(context.Group, context.Batch);
+        var placeNext = NodePickerFor(context.Group, context.Batch);
         var (tied, refused) = (new List<int>(), new List<int>());
         foreach (var at in untied)
             if (!Volumes.Locate(context.Tasks[at]).Required.IsEmpty)
@@ -150,7 +150,7 @@ internal sealed class SchedulingRun(
         else if (!data.Required.IsEmpty)
         {
             var complete = nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null);
-            wakes = WaitForNode(context, at, complete, data.Refusal(group, _table));
+            wakes = WaitForNode(context, at, complete, data.ExplainRefusal(group, _table));
         }
         else if (nodes.FirstOrDefault(node => IsFreeSoon(node, task, group)) is { } preferred)
         {
@@ -205,7 +205,7 @@ internal sealed class SchedulingRun(
         var (task, group) = (context.Tasks[at], context.Group);
         if (Volumes.BlockerOf(task) is { } blocker) // waits for a backup, restore, move or node report
         {
-            _refused.Add(at, blocker.Refusal(group, _table).Text);
+            _refused.Add(at, blocker.ExplainRefusal(group, _table).Text);
             return WakeEvents.Volumes;
         }
         var node = _table.Find(task.PinnedNode!.Value.Value);
@@ -270,7 +270,7 @@ internal sealed class SchedulingRun(
         var (group, priority) = (context.Group, context.Batch.Priority);
         foreach (var at in indexes)
             _refused.Add(at, reason.Text);
-        if ((Blocked is null && !priority.MayEvict) || !PassesClusterFilters(group))
+        if ((Blocked is null && !priority.MayPreempt) || !PassesClusterFilters(group))
             return reason.Wakes;
         var preemptor = new Preemptor(group, priority, _colocation.NeededBy(group.Request))
         {
@@ -329,7 +329,7 @@ internal sealed class SchedulingRun(
         return old.Eviction is { IsGraceful: true } || old.Revision != task.Revision ? old.NodeId : null;
     }
 
-    private Func<Candidate?> PlacementOf(GroupNodes group, TaskGroup batch)
+    private Func<Candidate?> NodePickerFor(GroupNodes group, TaskGroup batch)
     {
         if (group.Request.Strategy == SchedulingStrategy.Random)
             return new RandomPlacement(group, _table, seed + ((ulong)batch.SliceOffset << 32)).PlaceNext;

@@ -18,25 +18,25 @@ public static class SecurityFilters
             "use a node with a Docker engine, or create the service again with that permission"),
     };
 
-    internal static NodeFilter Version { get; } = new(
+    internal static NodeFilter AgentVersion { get; } = new(
         "security context", FilterScope.Fixed,
-        (group, candidate) => !group.Request.Needs.HasFlag(AgentAbilities.Teams)
+        (group, candidate) => !group.Request.RequiredAbilities.HasFlag(AgentAbilities.Teams)
             || candidate.Node.Description.Abilities.HasFlag(AgentAbilities.Teams),
         (_, n) => $"swarmnet is too old on {NodeFilters.Nodes(n)}")
     {
         Wakes = WakeEvents.NodeReady,
         Detail = (group, candidate) => RefusalDetails.Version(
             candidate, SecurityFeatures.FirstOf(group.Request.Spec, group.Request.Restrictions)
-                ?? PodFeatures.FirstOf(group.Request.Spec.Template) ?? "namespaces"),
+                ?? PodFeatures.FirstUsedBy(group.Request.Spec.Template) ?? "namespaces"),
     };
 
     internal static NodeFilter HostAccess { get; } = new(
         "host access", FilterScope.Fixed,
-        (group, candidate) => Denied(group, candidate) == AgentAbilities.None,
-        (group, n) => $"{HostAccessSetting.Format(group.Request.Needs)} not allowed on {NodeFilters.Nodes(n)}")
+        (group, candidate) => DeniedHostAccess(group, candidate) == AgentAbilities.None,
+        (group, n) => $"{HostAccessSetting.Format(group.Request.RequiredAbilities)} not allowed on {NodeFilters.Nodes(n)}")
     {
         Wakes = WakeEvents.NodeReady,
-        Detail = (group, candidate) => HostAccessDetail(HostAccessSetting.Format(Denied(group, candidate)), candidate),
+        Detail = (group, candidate) => HostAccessDetail(HostAccessSetting.Format(DeniedHostAccess(group, candidate)), candidate),
     };
 
     public static bool Excludes(HostRestrictions restrictions, Node node) =>
@@ -57,8 +57,8 @@ public static class SecurityFilters
             : AgentAbilities.Teams | HostAccessSetting.RequiredBy(spec.Labels)
                 | (ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? AgentAbilities.TaskFiles : 0);
 
-    private static AgentAbilities Denied(GroupNodes group, Candidate candidate) =>
-        group.Request.Needs & ~candidate.Node.Description.Abilities
+    private static AgentAbilities DeniedHostAccess(GroupNodes group, Candidate candidate) =>
+        group.Request.RequiredAbilities & ~candidate.Node.Description.Abilities
         & (AgentAbilities.AllowsPrivileged | AgentAbilities.AllowsDevices | AgentAbilities.AllowsHostPid);
 
     private static RefusalDetail HostAccessDetail(string denied, Candidate candidate) =>

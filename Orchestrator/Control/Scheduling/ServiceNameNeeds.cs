@@ -9,26 +9,26 @@ namespace Orchestrator.Control.Scheduling;
 /// </summary>
 public static class ServiceNameNeeds
 {
-    private const AgentAbilities SlotAbilities = AgentAbilities.ServiceNames | AgentAbilities.DataSafety;
+    private const AgentAbilities ReplicaTargetAbilities = AgentAbilities.ServiceNames | AgentAbilities.DataSafety;
 
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
-        var needs = AgentAbilities.None;
+        var abilities = AgentAbilities.None;
         if (networks.IsEmpty)
-            return needs;
+            return abilities;
         var names = state.Unscoped.All(StoredKinds.ServiceNames);
         // This runs for every waiting service, so the smaller table is scanned first.
-        if (state.Nodes.Count < names.Count && AllNodesHave(state, SlotAbilities))
-            return needs;
+        if (state.Nodes.Count < names.Count && AllNodesHave(state, ReplicaTargetAbilities))
+            return abilities;
         foreach (var name in names.Values)
             if (networks.Any(network => network.Id == name.Spec.Network))
-                needs |= Of(name.Spec);
-        return needs == AgentAbilities.None || AllNodesHave(state, needs) ? AgentAbilities.None : needs;
+                abilities |= Of(name.Spec);
+        return abilities == AgentAbilities.None || AllNodesHave(state, abilities) ? AgentAbilities.None : abilities;
     }
 
     public static AgentAbilities Of(ServiceNameSpec name) =>
-        name.Services.Any(SlotTargets.HasSlot) ? SlotAbilities : AgentAbilities.ServiceNames;
+        name.Services.Any(SlotTargets.HasSlot) ? ReplicaTargetAbilities : AgentAbilities.ServiceNames;
 
-    private static bool AllNodesHave(StateSnapshot state, AgentAbilities needs) =>
-        state.Nodes.Values.All(node => node.Description.Abilities.HasFlag(needs));
+    private static bool AllNodesHave(StateSnapshot state, AgentAbilities abilities) =>
+        state.Nodes.Values.All(node => node.Description.Abilities.HasFlag(abilities));
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Explains why an update, drain or move cannot stop a task yet, as under a disruption budget. Pure.</summary>
 public sealed class BlockedStops(StateSnapshot state)
 {
-    private readonly AvailabilityGate _gate = new(state, default);
+    private readonly AvailabilityGate _gateWithoutTime = new(state, default);
     private readonly Dictionary<ServiceId, Rollout> _rollouts = [];
 
     /// <returns>null unless the task waits for the <see cref="AvailabilityGate"/>, which enforces budgets</returns>
@@ -29,19 +29,19 @@ public sealed class BlockedStops(StateSnapshot state)
         // A drain has the strictest rules, so a task that passes them passes those of the other causes.
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
-        if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtected(state, task))
+        if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtectedFromDrain(state, task))
             return reason; // such as a database member with data on the node
-        return DueStopOf(task, service) is { } cause ? gate.ReasonToWait([task], cause) : null;
+        return CauseToStopNow(task, service) is { } cause ? gate.ReasonToWait([task], cause) : null;
     }
 
     /// <returns>why the task must stop now; null if it need not, or if its replacement starts first</returns>
-    private StopCause? DueStopOf(ServiceTask task, Service service)
+    private StopCause? CauseToStopNow(ServiceTask task, Service service)
     {
         if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)
             return StopCause.Update; // the spec of a global service now excludes the task's node
         var (progress, successors) = RolloutOf(service);
         var replacementLacksNode =
-            successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.FitsNoNode(next);
+            successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsUnschedulable(next);
         return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
     }
 
@@ -68,7 +68,7 @@ public sealed class BlockedStops(StateSnapshot state)
     private AvailabilityGate GateOf(Service service) => DatabasePeers.IsCandidate(state, service)
         ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
             .Max(meta => meta.UpdatedAt))
-        : _gate;
+        : _gateWithoutTime;
 
     private Rollout RolloutOf(Service service)
     {

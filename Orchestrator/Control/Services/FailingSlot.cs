@@ -19,13 +19,13 @@ public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Fa
     /// <returns>null if the slot is healthy or has a newer task</returns>
     public static FailingSlot? Of(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
-        var before = task.Restart?.Failures ?? 0;
+        var earlierFailures = task.Restart?.Failures ?? 0;
         if (task.Status.State is TaskState.Failed or TaskState.Rejected)
-            return Restarts.IsFinal(state, task) ? new FailingSlot(task, task, before + 1, RetryAt: null) : null;
+            return Restarts.IsFinal(state, task) ? new FailingSlot(task, task, earlierFailures + 1, RetryAt: null) : null;
         var hasEnded = task.Desired > TaskState.Complete || task.Status.State.IsTerminal();
-        if (before == 0 || hasEnded
+        if (earlierFailures == 0 || hasEnded
             || (task.Status.State == TaskState.Running && now - task.Restart!.NotBefore >= Defaults.StableRun))
             return null;
-        return new FailingSlot(task, state.Task(task.Restart!.Replaces), before, task.Restart.NotBefore);
+        return new FailingSlot(task, state.Task(task.Restart!.Replaces), earlierFailures, task.Restart.NotBefore);
     }
 }

@@ -16,20 +16,20 @@ internal static class Failover
         if (lost.Length == 0)
             return;
         var ids = lost.Select(task => task.Id).ToHashSet();
-        var others = plan.Active.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
+        var survivors = plan.Active.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
         foreach (var slot in lost.GroupBy(progress.SlotOf))
         {
-            var isTakenOver = others[slot.Key].Any(other => HasTakenOver(progress, other));
+            var isTakenOver = survivors[slot.Key].Any(other => HasTakenOver(progress, other));
             foreach (var task in slot)
                 if (!isTakenOver && MayKeepUntilReplaced(plan, task))
-                    plan.SetAside(task);
+                    plan.Exclude(task);
                 else
                     plan.TryStop(task, StopCause.NodeLost);
-            if (others.Contains(slot.Key))
+            if (survivors.Contains(slot.Key))
                 continue; // the slot already has a replacement
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
             plan.BumpVersion(newest); // so that the store accepts only one replacement
-            Replacement.CreateFor(plan, progress, newest, Replacement.MoveRecord(newest, plan.Now));
+            Replacement.CreateFor(plan, progress, newest, Replacement.RecordWithoutFailure(newest, plan.Now));
         }
     }
 

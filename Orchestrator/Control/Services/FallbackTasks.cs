@@ -19,13 +19,13 @@ public sealed class FallbackTasks
     {
         if (!MinReadyPeriods.UsesFallbacks(plan.State, service))
             return null;
-        var isNew = ServingByVersion(plan.Active, service);
-        if (!IsAwaitingMinReady(isNew))
+        var servingByIsNew = ServingByVersion(plan.Active, service);
+        if (!IsAwaitingMinReady(servingByIsNew))
             return null;
-        var oldSlots = isNew[false].Select(task => task.SlotKey).ToHashSet();
+        var oldSlots = servingByIsNew[false].Select(task => task.SlotKey).ToHashSet();
         return new FallbackTasks(
         [
-            .. isNew[true].OrderBy(task => task.RunningSince).Select(task => task.SlotKey)
+            .. servingByIsNew[true].OrderBy(task => task.RunningSince).Select(task => task.SlotKey)
                 .Where(oldSlots.Contains).Take(parallelism),
         ]);
     }
@@ -35,9 +35,9 @@ public sealed class FallbackTasks
     {
         if (!MinReadyPeriods.UsesFallbacks(state, service))
             return [];
-        var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
-        var replaced = isNew[true].Select(task => task.SlotKey).ToHashSet();
-        return [.. isNew[false].Where(task => replaced.Contains(task.SlotKey)).Select(task => task.Id)];
+        var servingByIsNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
+        var replaced = servingByIsNew[true].Select(task => task.SlotKey).ToHashSet();
+        return [.. servingByIsNew[false].Where(task => replaced.Contains(task.SlotKey)).Select(task => task.Id)];
     }
 
     /// <summary>The tasks that get requests only through the proxies, which can retry them on a fallback.</summary>
@@ -45,16 +45,16 @@ public sealed class FallbackTasks
     {
         if (service.UpdateStatus is not { State: UpdateState.Updating or UpdateState.Paused })
             return [];
-        var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
-        return IsAwaitingMinReady(isNew) ? [.. isNew[true].Select(task => task.Id)] : [];
+        var servingByIsNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
+        return IsAwaitingMinReady(servingByIsNew) ? [.. servingByIsNew[true].Select(task => task.Id)] : [];
     }
 
     /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
     public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
 
     /// <summary>Old tasks still serve, and no new task has completed its min-ready period.</summary>
-    private static bool IsAwaitingMinReady(ILookup<bool, ServiceTask> isNew) =>
-        isNew[false].Any() && isNew[true].All(task => task.Status.AwaitsMinReady);
+    private static bool IsAwaitingMinReady(ILookup<bool, ServiceTask> servingByIsNew) =>
+        servingByIsNew[false].Any() && servingByIsNew[true].All(task => task.Status.AwaitsMinReady);
 
     /// <returns>the serving tasks: those of the newest template under the key true, older ones under false</returns>
     private static ILookup<bool, ServiceTask> ServingByVersion(IEnumerable<ServiceTask> tasks, Service service) => tasks

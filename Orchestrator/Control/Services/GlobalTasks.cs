@@ -50,12 +50,12 @@ internal static class GlobalTasks
         var stopsLeft = StopsAllowedByUpdate(plan, progress, excluded, hasEligibleNode);
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
-            var (reason, hasBudget) = (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
-            if (hasBudget && isAddingTask)
+            var (reason, hasDisruptionBudget) = (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
+            if (hasDisruptionBudget && isAddingTask)
                 continue;
             // If the task's own revision allows the node, the update excludes it. Otherwise the node has changed.
             var isExcludedByUpdate = PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
-            var awaitsEligibleNode = hasBudget && !hasEligibleNode;
+            var awaitsEligibleNode = hasDisruptionBudget && !hasEligibleNode;
             if (isExcludedByUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
                 stopsLeft--;
             else if (!isExcludedByUpdate && !awaitsEligibleNode)
@@ -144,6 +144,6 @@ internal static class GlobalTasks
                       where !covered.Contains(slot) && node.IsSchedulable
                           && PlacementFit.RejectionOf(node, spec) is null
                       select slot;
-        Replacement.Fill(plan, missing.Take(Scaling.MaxNewTasks), revision);
+        Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
     }
 }

@@ -17,7 +17,7 @@ internal static class HeldResources
     public static IReadOnlyList<ServiceTask> BlockingTasks(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
-        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && SuccessorFitsNoNode(old)).ToList();
+        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && IsSuccessorUnschedulable(old)).ToList();
         // A start-first update stops an old task early only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
@@ -32,7 +32,7 @@ internal static class HeldResources
 
         ServiceTask? SuccessorOf(ServiceTask old) => successors.GetValueOrDefault(progress.SlotOf(old));
 
-        bool SuccessorFitsNoNode(ServiceTask old) => SuccessorOf(old) is { } successor && FitsNoNode(successor);
+        bool IsSuccessorUnschedulable(ServiceTask old) => SuccessorOf(old) is { } successor && IsUnschedulable(successor);
 
         ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
@@ -49,7 +49,7 @@ internal static class HeldResources
     public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
     {
         var occupied = leaving.Select(task => task.SlotKey).ToHashSet();
-        ServiceTask[] waiting = [.. plan.Active.Where(task => FitsNoNode(task) && !occupied.Contains(task.SlotKey))];
+        ServiceTask[] waiting = [.. plan.Active.Where(task => IsUnschedulable(task) && !occupied.Contains(task.SlotKey))];
         if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
             return [];
         var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: leaving.Where(progress.IsOutdated)).Count > 0;
@@ -57,7 +57,7 @@ internal static class HeldResources
     }
 
     /// <summary>The scheduler has tried the task, and found no node.</summary>
-    public static bool FitsNoNode(ServiceTask task) =>
+    public static bool IsUnschedulable(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 
     /// <summary>The task holds resources, and may be stopped before its successor runs.</summary>

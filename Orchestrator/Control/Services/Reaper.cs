@@ -58,7 +58,7 @@ internal static class Reaper
     /// <summary>The node has been down for too long. Exempts tasks in a failover, and those that wait for it.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
-        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsSetAside(task))
+        if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsExcluded(task))
             return false;
         if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
             || PodIdentity.AwaitsNode(plan.State, task))

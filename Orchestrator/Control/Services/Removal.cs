@@ -10,21 +10,21 @@ internal static class Removal
 
     public static Decision Decide(TaskPlan plan, ServiceId service)
     {
-        var last = plan.State.RevisionsOf(service).LastOrDefault();
-        var waits = last is not null && RemovalOrder.MustWait(plan.State, last, plan.Now);
-        if (waits)
+        var lastRevision = plan.State.RevisionsOf(service).LastOrDefault();
+        var awaitsDependents = lastRevision is not null && RemovalOrder.MustWait(plan.State, lastRevision, plan.Now);
+        if (awaitsDependents)
             plan.WakeAt(plan.Now + DependentsPoll);
-        foreach (var task in plan.Tasks.Where(task => !waits || !RemovalOrder.MayKeepRunning(task)))
+        foreach (var task in plan.Tasks.Where(task => !awaitsDependents || !RemovalOrder.MayKeepRunning(task)))
             plan.TryStop(task, StopCause.Removal, TaskState.Remove);
         Reaper.Apply(plan, historyLimit: 0); // deletes the tasks that have ended
         var decision = plan.ToDecision();
-        if (waits)
+        if (awaitsDependents)
             return decision;
         // The wait for dependents is over: clear its marker on the last revision while the tasks stop.
         if (!plan.Tasks.IsEmpty)
-            return last?.DeferredStop is null
+            return lastRevision?.DeferredStop is null
                 ? decision
-                : decision with { Changes = decision.Changes.Add(Change.Update(last with { DeferredStop = null })) };
+                : decision with { Changes = decision.Changes.Add(Change.Update(lastRevision with { DeferredStop = null })) };
         return decision with
         {
             Changes =

@@ -26,16 +26,16 @@ internal static class Replacement
             {
                 // The update has failed. The slot returns to the previous template, without the failed one's delay.
                 if (plan.TryStop(task, StopCause.Update))
-                    CreateFor(plan, progress, task, MoveRecord(task, plan.Now) with { NotBefore = plan.Now });
+                    CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now) with { NotBefore = plan.Now });
             }
             else if (NodeFitness.MustLeave(plan, task))
             {
                 var cause = NodeFitness.IsLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
                 if (plan.TryStop(task, cause) && !hasSuccessor)
-                    CreateFor(plan, progress, task, MoveRecord(task, plan.Now));
+                    CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now));
             }
             else if (task.Eviction is { IsGraceful: false }) // does not wait for a successor
-                Replace(plan, progress, task, MoveRecord(task, plan.Now));
+                Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         }
     }
 
@@ -43,7 +43,7 @@ internal static class Replacement
     private static void ReplaceEnded(TaskPlan plan, UpdateProgress progress, ServiceTask task)
     {
         if (task.Status.State == TaskState.Orphaned)
-            Replace(plan, progress, task, MoveRecord(task, plan.Now));
+            Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         else if (Restarts.Next(task, Restarts.PolicyFor(plan.State, task)) is { } restart)
             Restart(plan, progress, task, restart);
     }
@@ -52,7 +52,7 @@ internal static class Replacement
     {
         // A different template did not cause this failure, so it skips the restart delay.
         if (NodeFitness.MustLeave(plan, task) || progress.TemplateFor(task) != task.Revision)
-            Replace(plan, progress, task, MoveRecord(task, plan.Now));
+            Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
             // A replacement would be prepared and rejected immediately, so its creation is delayed instead.
             plan.WakeAt(restart.NotBefore);
@@ -61,17 +61,17 @@ internal static class Replacement
     }
 
     /// <summary>Creates tasks for empty slots. Each starts once its predecessor has freed ports and volumes.</summary>
-    public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong template)
+    public static void FillSlots(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong template)
     {
         var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
             .ToLookup(task => task.SlotKey);
         foreach (var slot in slots)
             plan.Create(
-                slot, template, stopping[slot].FirstOrDefault() is { } former ? MoveRecord(former, plan.Now) : null);
+                slot, template, stopping[slot].FirstOrDefault() is { } former ? RecordWithoutFailure(former, plan.Now) : null);
     }
 
     /// <summary>The record for a replacement without a failure: adds no delay and keeps the failure history.</summary>
-    internal static RestartRecord MoveRecord(ServiceTask task, DateTimeOffset now) => new()
+    internal static RestartRecord RecordWithoutFailure(ServiceTask task, DateTimeOffset now) => new()
     {
         Replaces = task.Id,
         // A pending restart delay carries over.

@@ -45,7 +45,7 @@ public static class Restarts
             return null;
         var delay = policy?.Delay ?? Defaults.RestartDelay;
         var failures = succeeded ? 0 : ConsecutiveFailures(ended);
-        var wait = succeeded ? AfterSuccess(delay) : Delay(delay, HasWindowedLimit(policy) ? 1 : failures, ended.Id);
+        var wait = succeeded ? DelayAfterSuccess(delay) : DelayAfterFailure(delay, HasWindowedLimit(policy) ? 1 : failures, ended.Id);
         return new RestartRecord
         {
             Replaces = ended.Id,
@@ -63,16 +63,16 @@ public static class Restarts
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
         var isRepeated = end < (ended.RunningSince ?? end) + MinInterval;
-        var moved = Replacement.MoveRecord(ended, isRepeated ? end + MinInterval : end);
-        return moved with
+        var carriedOver = Replacement.RecordWithoutFailure(ended, isRepeated ? end + MinInterval : end);
+        return carriedOver with
         {
-            Failures = RanStably(ended) ? 0 : moved.Failures,
-            Failed = ended.Run == 0 ? 0 : moved.Failed + ended.Status.Restarts, // counted only in a job's run
+            Failures = RanStably(ended) ? 0 : carriedOver.Failures,
+            Failed = ended.Run == 0 ? 0 : carriedOver.Failed + ended.Status.Restarts, // counted only in a job's run
         };
     }
 
     /// <summary>Enforces a minimum delay, so that a task that exits at once does not cause a busy loop.</summary>
-    private static TimeSpan AfterSuccess(TimeSpan delay) => delay > MinInterval ? delay : MinInterval;
+    private static TimeSpan DelayAfterSuccess(TimeSpan delay) => delay > MinInterval ? delay : MinInterval;
 
     /// <summary>Such a policy gets no backoff, because slower restarts might never reach its attempt limit.</summary>
     private static bool HasWindowedLimit(RestartPolicy? policy) =>
@@ -82,7 +82,7 @@ public static class Restarts
     /// The first restart waits exactly the configured delay. Consecutive failures double it up to a cap, with jitter.
     /// The jitter is derived from the task's ID, so that the decision is repeatable.
     /// </summary>
-    private static TimeSpan Delay(TimeSpan delay, int failures, TaskId ended)
+    private static TimeSpan DelayAfterFailure(TimeSpan delay, int failures, TaskId ended)
     {
         if (failures == 1)
             return delay;

@@ -30,7 +30,7 @@ public static class Revisions
         service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
         return
         [
-            Change.Create(service with { Job = JobRuns.First(service) }),
+            Change.Create(service with { Job = JobRuns.InitialStatus(service) }),
             Change.Create(new ServiceRevision
             {
                 ServiceId = service.Id, Meta = service.Meta, Number = service.Revision, Spec = service.Spec,
@@ -57,23 +57,23 @@ public static class Revisions
         };
         var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // an earlier revision with the same tasks
         var template = equivalent?.Number ?? revision.Number;
-        var continues = ContinuesUpdate(old, next, template, isDeployment);
-        var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        var keepsTarget = continues || KeepsRollbackTarget(state, old, template, updateState);
-        var previousAuth = keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
+        var continuesUpdate = ContinuesUpdate(old, next, template, isDeployment);
+        var continuedStatus = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
+        var keepsPrevious = continuesUpdate || KeepsRollbackTarget(state, old, template, updateState);
+        var previousAuth = keepsPrevious ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
             Meta = old.Meta.Touched(now),
             Revision = revision.Number,
             TemplateRevision = template,
-            PreviousRevision = keepsTarget ? old.PreviousRevision : old.Revision,
+            PreviousRevision = keepsPrevious ? old.PreviousRevision : old.Revision,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : previousAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
-            UpdateStatus = continues ? continued : StatusAfter(state, old, next, template, updateState, message, now),
+            UpdateStatus = continuesUpdate ? continuedStatus : StatusAfter(state, old, next, template, updateState, message, now),
         });
         yield return Change.Create(revision);
         if (equivalent is not null)
@@ -149,7 +149,7 @@ public static class Revisions
             Revision = service.Revision + 1,
             TemplateRevision = number,
             PreviousRevision = null,
-            RegistryAuth = AuthFor(spec, service),
+            RegistryAuth = RegistryAuthFor(spec, service),
             UpdateStatus = InitialStatus(state, service, number, UpdateState.RollbackStarted, message, now, reason),
         };
         if (!ServiceClaims.TryAllocate(state, wanted, out var allocated, out _))
@@ -276,7 +276,7 @@ public static class Revisions
     }
 
     /// <summary>Prefers the newest credentials: older ones may have expired. Each goes only to its registry.</summary>
-    public static string AuthFor(ServiceSpec spec, Service service) =>
+    public static string RegistryAuthFor(ServiceSpec spec, Service service) =>
         RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth) is { Length: > 0 } newest
             ? newest
             : RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.PreviousRegistryAuth);

@@ -33,7 +33,7 @@ internal static class RollingUpdate
         foreach (var slot in slots)
             if (slot.Phase is not (SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor))
                 AdvanceReplacement(plan, progress, slot, replacedSlots);
-            else if (!replacedSlots.Contains(slot.Key) && allowance.Covers(slot) && WouldAdmitStop(slot))
+            else if (!replacedSlots.Contains(slot.Key) && allowance.Allows(slot) && WouldAdmitStop(slot))
             {
                 CreateSuccessor(plan, progress, slot, replacedSlots);
                 allowance = allowance.After(slot, progress);
@@ -75,7 +75,7 @@ internal static class RollingUpdate
     {
         var restartRecord = slot.Cause == StopCause.Update
             ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
-            : Replacement.MoveRecord(slot.Old, plan.Now);
+            : Replacement.RecordWithoutFailure(slot.Old, plan.Now);
         plan.Create(slot.Old.SlotKey, progress.TemplateOfSuccessor(slot.Old), restartRecord);
         replacedSlots.Add(slot.Key);
     }

@@ -5,8 +5,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>A Kubernetes workload's update retries a failed pod (task) until its deadline, and updates no other slot
 /// (replica) meanwhile. Retries inherit the first failure's <see cref="RestartRecord.UpdateFailedAt"/>.</summary>
 /// <param name="startedAt">the start of the update</param>
-/// <param name="monitor">how long a pod must be ready to count as stable, like <c>minReadySeconds</c></param>
-internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan monitor)
+/// <param name="minReadyTime">how long a pod must be ready to count as stable, like <c>minReadySeconds</c></param>
+internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan minReadyTime)
 {
     private bool? _isRetrying;
     private bool? _hasStablePod;
@@ -52,6 +52,6 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
     private bool IsStable(ServiceTask task)
     {
         var since = task.Status.Restarts > 0 ? task.Meta.UpdatedAt : task.RunningSince ?? task.Meta.UpdatedAt;
-        return task.Status.IsServing && plan.IsDue(since + monitor);
+        return task.Status.IsServing && plan.IsDue(since + minReadyTime);
     }
 }

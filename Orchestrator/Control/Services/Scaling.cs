@@ -87,7 +87,7 @@ internal static class Scaling
     private static void Grow(TaskPlan plan, ulong template, int[] taken, int count)
     {
         var free = Enumerable.Range(1, taken.Length + count).Except(taken).Take(count);
-        Replacement.Fill(plan, free.Select(slot => new TaskSlot(0, slot, null)), template);
+        Replacement.FillSlots(plan, free.Select(slot => new TaskSlot(0, slot, null)), template);
     }
 
     /// <summary>Removes the slots with their history, which nothing else would delete.</summary>

@@ -29,7 +29,7 @@ public static class ServiceReconciler
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
         if (OneShots.AwaitedBy(context.State, service) is not null) // the update waits for a job or migration
-            plan.WakeAt(plan.Now + OneShots.Poll);
+            plan.WakeAt(plan.Now + OneShots.PollInterval);
         ReconcileTasks(plan, service, progress);
         Reaper.Apply(plan, history); // deletes removed tasks, and history beyond the limit
         var decision = plan.ToDecision();
@@ -42,7 +42,7 @@ public static class ServiceReconciler
             : [Change.Require(service)];
         ImmutableArray<Change> changes =
         [
-            .. preconditions, .. plan.Conditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
+            .. preconditions, .. plan.Preconditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
             .. FormerNodes.Record(context.State, service, decision.Changes), // the nodes that have its images
         ];
         return decision with { Changes = changes };

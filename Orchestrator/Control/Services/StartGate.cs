@@ -46,7 +46,7 @@ public static class StartGate
         if (isPostHook || !HasUnfinishedUpdate(other))
             return null;
         // A task that runs only once must not run against a partly updated dependency.
-        var runsOnce = OneShots.Includes(state, service) || ActsAsJob(state, service);
+        var runsOnce = OneShots.IsOneShot(state, service) || ActsAsJob(state, service);
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 

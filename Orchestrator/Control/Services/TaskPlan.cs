@@ -19,9 +19,9 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     private readonly SortedMapBuilder<ServiceTask> _tasks = context.State.TasksOf(service).ToBuilder();
 
-    private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _changedKeys = new(StringComparer.Ordinal);
 
-    private readonly HashSet<TaskId> _setAside = [];
+    private readonly HashSet<TaskId> _excluded = [];
     private ImmutableArray<ServiceTask>? _snapshot;
     private ImmutableArray<ServiceTask>? _active;
     private HashSet<TaskSlot>? _completedSlots;
@@ -58,7 +58,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>Tasks desired to run, except those on a down node that <see cref="Failover"/> is replacing.</summary>
     public ImmutableArray<ServiceTask> Active =>
-        _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsSetAside(task))];
+        _active ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsExcluded(task))];
 
     /// <summary>A job's completed slots, including those whose task completed after a stop request.</summary>
     public IReadOnlySet<TaskSlot> CompletedSlots => _completedSlots ??= Tasks
@@ -68,26 +68,26 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public ServiceTask? Find(TaskId id) => _tasks.GetValueOrDefault(id.Value);
 
     /// <summary>Hides the task from <see cref="Active"/> without changing it, so its slot counts as empty.</summary>
-    public void SetAside(ServiceTask task)
+    public void Exclude(ServiceTask task)
     {
-        _setAside.Add(task.Id);
+        _excluded.Add(task.Id);
         _active = null;
     }
 
-    public bool IsSetAside(ServiceTask task) => _setAside.Contains(task.Id);
+    public bool IsExcluded(ServiceTask task) => _excluded.Contains(task.Id);
 
     /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
-    public void BumpVersion(ServiceTask task) => Touch(task.Key);
+    public void BumpVersion(ServiceTask task) => MarkChanged(task.Key);
 
     /// <summary>Preconditions: the tasks that must be unchanged for the admitted stops to be safe.</summary>
-    public IEnumerable<Change> Conditions() =>
-        _gate?.Conditions().Where(condition => !_touched.Contains(condition.Key)) ?? [];
+    public IEnumerable<Change> Preconditions() =>
+        _gate?.Preconditions().Where(condition => !_changedKeys.Contains(condition.Key)) ?? [];
 
     /// <summary>Creates an availability gate that counts the tasks that the plan has stopped so far.</summary>
     public AvailabilityGate NewGate()
     {
         var gate = new AvailabilityGate(State, Now);
-        gate.CountAsStopped(_touched.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
+        gate.CountAsStopped(_changedKeys.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
             .Where(task => task.Desired > TaskState.Complete));
         return gate;
     }
@@ -133,7 +133,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public void AllowStart(ServiceTask task, ServiceTask? after)
     {
         if (after is null)
-            PutIfChanged(StopPermit.Started(_tasks[task.Key]));
+            PutIfChanged(StopPermit.Start(_tasks[task.Key]));
         else if (task.StartsAfter is null)
             Put(_tasks[task.Key] with { StartsAfter = after.Id });
     }
@@ -152,7 +152,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         Invariant.Require(_tasks[task.Key].Status.State.IsTerminal(), "a node would stop a task that is deleted");
         _tasks.Remove(task.Key);
-        Touch(task.Key);
+        MarkChanged(task.Key);
     }
 
     /// <param name="revision">the template revision</param>
@@ -175,7 +175,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         };
         // Otherwise the task is only prepared, and RollingUpdate.StartPrepared starts it later.
         var startsAtOnce = restart is null && WaitReason is null && !IsOrdered && !MustRunAlone(revision);
-        Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Prepared(task));
+        Put(startsAtOnce ? StopPermit.Start(task) : StopPermit.HoldAtReady(task));
     }
 
     /// <summary>Requests another reconciliation at this time.</summary>
@@ -197,11 +197,11 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         var before = context.State.TasksOf(service);
         var changes = ImmutableArray.CreateBuilder<Change>();
-        foreach (var key in _touched)
+        foreach (var key in _changedKeys)
             if (before.TryGetValue(key, out var deleted) && !_tasks.ContainsKey(key))
                 changes.Add(Change.Delete(deleted));
         // Keeps the changes of a slot adjacent, because the decision may be split into several transactions.
-        foreach (var task in _touched.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
+        foreach (var task in _changedKeys.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
             .OrderBy(task => task.Run).ThenBy(task => task.Slot)
             .ThenBy(task => task.PinnedNode?.Value, StringComparer.Ordinal))
             changes.Add(before.ContainsKey(task.Key)
@@ -252,12 +252,12 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         _tasks[task.Key] = task;
         if (task.Desired > TaskState.Complete)
             _gate?.CountAsStopped([task]);
-        Touch(task.Key);
+        MarkChanged(task.Key);
     }
 
-    private void Touch(string key)
+    private void MarkChanged(string key)
     {
-        _touched.Add(key);
+        _changedKeys.Add(key);
         (_snapshot, _active, _completedSlots) = (null, null, null);
     }
 }

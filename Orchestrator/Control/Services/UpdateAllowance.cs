@@ -2,7 +2,7 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>How many more slots (replicas) of a <see cref="RollingUpdate"/> may get a replacement task now.</summary>
 /// <param name="Slots">the parallelism minus the slots in progress; may be negative</param>
-/// <param name="Repairs">extra slots, only for replacing unready tasks: see <see cref="Stalled"/></param>
+/// <param name="Repairs">extra slots, only for replacing unready tasks: see <see cref="CountStalled"/></param>
 /// <param name="Canaries">the outdated slots that may still be updated before the promotion</param>
 internal readonly record struct UpdateAllowance(long Slots, long Repairs, long Canaries)
 {
@@ -13,11 +13,11 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
             return new(0, 0, progress.CanariesLeft);
         var suspended = slots.Count(slot => slot.Phase == SlotPhase.Suspended); // for a backup or restore
         var free = progress.Parallelism - CountInProgress(plan, progress, slots) - suspended;
-        return new(free, Stalled(plan, progress, slots), progress.CanariesLeft);
+        return new(free, CountStalled(plan, progress, slots), progress.CanariesLeft);
     }
 
     /// <summary>Whether the slot may be replaced now. An outdated task that does not run (idle) always may.</summary>
-    public bool Covers(LeavingSlot slot)
+    public bool Allows(LeavingSlot slot)
     {
         if (slot.Phase == SlotPhase.Idle)
             return true;
@@ -49,7 +49,7 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
     /// Counts the start-first tasks that hold the ports or resources that their replacements need, but may not stop.
     /// They may be waiting for an unready task to be replaced, so each allows that beyond the parallelism.
     /// </summary>
-    private static int Stalled(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    private static int CountStalled(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         var blocking = Array.FindAll(
             slots, slot => slot.Phase == SlotPhase.BlocksSuccessor && !progress.StopsFirst(slot.Old));

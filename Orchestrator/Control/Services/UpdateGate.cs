@@ -12,12 +12,12 @@ namespace Orchestrator.Control.Services;
 public static class UpdateGate
 {
     public static bool IsBlocked(StateSnapshot state, Service service) =>
-        AwaitedJobs(state, service).Any() || AwaitedOneShot(state, service) is not null || AwaitsPruning(service);
+        AwaitedJobs(state, service).Any() || DescribeAwaitedOneShot(state, service) is not null || AwaitsPruning(service);
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
     {
-        if (AwaitedOneShot(state, service) is { } reason)
+        if (DescribeAwaitedOneShot(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         // A failed job is reported before one that is still running.
         if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
@@ -44,7 +44,7 @@ public static class UpdateGate
     private static bool AwaitsPruning(Service service) =>
         service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
-    private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
+    private static string? DescribeAwaitedOneShot(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsInProgress: true } ? OneShots.AwaitedBy(state, service) : null;
 
     private static UpdateStatus? WithStopDelayReason(StateSnapshot state, Service service)

@@ -31,13 +31,13 @@ internal sealed class UpdateProgress
     private readonly Service _service;
     private readonly UpdateStatus? _status;
     private readonly UpToDate _upToDate;
-    private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stopping;
+    private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stoppingBySlot;
 
     /// <summary>The update waits for a job or for a node, and tasks keep their templates meanwhile.</summary>
     private readonly bool _isOnHold;
 
     /// <summary>Why a global service's update waits: no node meets its new constraints. Otherwise null.</summary>
-    private readonly string? _missingNode;
+    private readonly string? _noNodeReason;
 
     private readonly Dictionary<TaskId, bool> _misplaced = []; // caches IsMisplaced
 
@@ -59,7 +59,7 @@ internal sealed class UpdateProgress
     {
         (_plan, _service, _status) = (plan, service, service.UpdateStatus);
         _upToDate = new UpToDate(plan.State, service);
-        _stopping = new(() => plan.State.TasksOf(service.Id).Values
+        _stoppingBySlot = new(() => plan.State.TasksOf(service.Id).Values
             .Where(task => RollingUpdate.IsStopping(plan.State, task))
             .DistinctBy(task => task.SlotKey).ToDictionary(task => task.SlotKey));
         _startedAt = _status is { IsInProgress: true, From: { } from } && from != service.TemplateRevision
@@ -68,13 +68,13 @@ internal sealed class UpdateProgress
         var isRollback = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
         if (Policy.FailureAction != FailureAction.Continue)
-            _missingNode = GlobalTasks.ReasonToHoldUpdate(plan.State, service);
-        _isOnHold = _missingNode is not null || UpdateGate.IsBlocked(plan.State, service);
+            _noNodeReason = GlobalTasks.ReasonToHoldUpdate(plan.State, service);
+        _isOnHold = _noNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
         _fallbacks = FallbackTasks.Of(plan, service, Parallelism);
         if (_startedAt is { } began && RolloutRetries.AppliesTo(service))
             _retries = new RolloutRetries(plan, service, began, Monitor);
         if (_retries is { IsRetrying: true })
-            _slotsDuringRetry = [.. NewSlots().Select(task => task.SlotKey)];
+            _slotsDuringRetry = [.. UpdatedSlots().Select(task => task.SlotKey)];
         if (!CanaryAnalysis.Applies(service))
             return;
         _canaries = plan.Active.Where(HasNewTemplate).ToLookup(task => task.SlotKey);
@@ -147,7 +147,7 @@ internal sealed class UpdateProgress
     {
         if (_canaries is null || !_canaries.Contains(task.SlotKey))
             return _hasAllCanaries; // false without an analysis
-        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.FitsNoNode);
+        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsUnschedulable);
     }
 
     /// <summary>The current replacements of the leaving tasks, keyed by <see cref="SlotOf"/>.</summary>
@@ -223,7 +223,7 @@ internal sealed class UpdateProgress
         // Jobs and Kubernetes' OnDelete strategy come first, because they have no rolling update.
         if (replaced.Run > 0)
             return _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision;
-        if (WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced) && !HasFailedNow(replaced))
+        if (WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced) && !IsFailedUpdateTask(replaced))
             return IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision;
         return TemplateOfReplacement(replaced);
     }
@@ -239,7 +239,7 @@ internal sealed class UpdateProgress
     private ulong TemplateOfReplacement(ServiceTask replaced) => _status switch
     {
         { From: not null } when IsWaiting => replaced.Revision,
-        { State: UpdateState.Paused, From: { } previous } when HasFailedNow(replaced) => previous,
+        { State: UpdateState.Paused, From: { } previous } when IsFailedUpdateTask(replaced) => previous,
         { IsPaused: true } or { State: UpdateState.Updating, Canary: > 0 } => replaced.Revision,
         _ => _service.TemplateRevision,
     };
@@ -268,7 +268,7 @@ internal sealed class UpdateProgress
     {
         var needsMinRunTime = Policy.Delay < MinRunTime && _fallbacks is null && !HasMetMinRunTime;
         var delay = needsMinRunTime ? MinRunTime : Policy.Delay;
-        return IsNew(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
+        return IsCreatedInUpdate(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
     }
 
     /// <summary>A new task has run long enough, or no update runs, or the monitor period is shorter.</summary>
@@ -276,9 +276,9 @@ internal sealed class UpdateProgress
         || Monitor < MinRunTime || _plan.Active.Any(HasServedMinRunTime);
 
     private bool HasServedMinRunTime(ServiceTask task) =>
-        IsNew(task) && HasNewTemplate(task) && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
+        IsCreatedInUpdate(task) && HasNewTemplate(task) && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
 
-    private bool HasFailedNow(ServiceTask task) =>
+    private bool IsFailedUpdateTask(ServiceTask task) =>
         HasNewTemplate(task) && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
 
     /// <summary>The update has failed, and its task does not run. The slot returns to the previous template.</summary>
@@ -300,7 +300,7 @@ internal sealed class UpdateProgress
         if (_retries?.FirstFailure(task) is { } first)
             return _retries.IsExhausted(task, first) ? first : null; // counts only once the retries are used up
         // A task from before the update was resumed counts too, unless it has already ended.
-        if ((IsNew(task) || !task.Status.State.IsTerminal()) && HasFailed(task))
+        if ((IsCreatedInUpdate(task) || !task.Status.State.IsTerminal()) && CountsAsUpdateFailure(task))
             return task.Meta.UpdatedAt;
         return task.Restart?.UpdateFailedAt is { } before && before >= _startedAt ? before : null;
     }
@@ -328,8 +328,8 @@ internal sealed class UpdateProgress
 
     private string? PlacementFailure()
     {
-        if (_missingNode is not null && _plan.IsDue(_startedAt!.Value + Deadline))
-            return $"because {_missingNode}";
+        if (_noNodeReason is not null && _plan.IsDue(_startedAt!.Value + Deadline))
+            return $"because {_noNodeReason}";
         var hasLostReplica = _status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor);
         return hasLostReplica && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec))
             ? "because a task has ended, and no node meets the new constraints"
@@ -345,7 +345,7 @@ internal sealed class UpdateProgress
         // Database cluster members that reject peers with other settings never become ready one at a time.
         var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
             && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
-        return $"due to failure or early termination of task {lastFailed.Id}{Reason(lastFailed)}"
+        return $"due to failure or early termination of task {lastFailed.Id}{ErrorSuffix(lastFailed)}"
             + (mayNeedPeers ? $". {UpdateTogether}" : "");
     }
 
@@ -357,7 +357,7 @@ internal sealed class UpdateProgress
             : null;
 
     /// <summary>The new task finds no node, and its predecessor has ended. Only a failed update restores it.</summary>
-    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.FitsNoNode(task) && _upToDate.Includes(task)
+    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsUnschedulable(task) && _upToDate.Includes(task)
         && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
         && old.Status.State.IsTerminal() && !_upToDate.Includes(old);
 
@@ -369,21 +369,21 @@ internal sealed class UpdateProgress
     private ServiceTask LastFailed(ServiceTask[] failed)
     {
         var task = failed.MaxBy(FailureAt)!;
-        if (HasFailed(task) || task.Status.Restarts > 0 || task.Restart?.UpdateFailedAt is null)
+        if (CountsAsUpdateFailure(task) || task.Status.Restarts > 0 || task.Restart?.UpdateFailedAt is null)
             return task;
         return _plan.Find(task.Restart.Replaces) ?? task;
     }
 
     /// <summary>How many more slots may be updated before the canaries are promoted.</summary>
     public long CanariesLeft =>
-        _status is { IsInProgress: true, Canary: > 0 } ? _status.Canary - NewSlots().Count : long.MaxValue;
+        _status is { IsInProgress: true, Canary: > 0 } ? _status.Canary - UpdatedSlots().Count : long.MaxValue;
 
     /// <summary>All canaries have served for the monitor period, so the update can pause for promotion.</summary>
     private bool AreCanariesReady()
     {
         if (_status is not { IsInProgress: true, Canary: > 0 })
             return false;
-        var canaries = NewSlots();
+        var canaries = UpdatedSlots();
         return canaries.Count >= CanaryCount && canaries.All(
             task => task.Status.IsServing && task.RunningSince + Monitor is { } monitorEnd && _plan.IsDue(monitorEnd));
     }
@@ -393,7 +393,7 @@ internal sealed class UpdateProgress
     private int SlotCount => _plan.Active.DistinctBy(task => task.SlotKey).Count();
 
     /// <summary>One task for each slot with the new template, so earlier canaries count after a resumption.</summary>
-    private List<ServiceTask> NewSlots() =>
+    private List<ServiceTask> UpdatedSlots() =>
         _startedAt is null ? [] : [.. _plan.Active.Where(HasNewTemplate).DistinctBy(task => task.SlotKey)];
 
     /// <summary>The change that completes the update, or pauses it for promotion; null if neither is due.</summary>
@@ -407,7 +407,7 @@ internal sealed class UpdateProgress
         var failed = FailedTasks();
         if (HasUnfinishedSlot(failed))
             return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
-        var monitorEnd = _plan.Active.Where(IsNew).Max(task => task.RunningSince) + Monitor;
+        var monitorEnd = _plan.Active.Where(IsCreatedInUpdate).Max(task => task.RunningSince) + Monitor;
         if (monitorEnd is { } until && !_plan.IsDue(until))
             return null;
         return SetStatus(Completed(_status, failed, isUnverified) with
@@ -418,8 +418,8 @@ internal sealed class UpdateProgress
     }
 
     private bool IsCompletionBlocked() =>
-        (CanaryAnalysis.Applies(_service) && NewSlots().Count > 0) // the analysis promotes or rolls back
-        || _retries is { IsRetrying: true } || _missingNode is not null
+        (CanaryAnalysis.Applies(_service) && UpdatedSlots().Count > 0) // the analysis promotes or rolls back
+        || _retries is { IsRetrying: true } || _noNodeReason is not null
         || (_status!.Canary == 0 && _plan.Active.Any(IsExcludedByUpdate));
 
     /// <summary>If the policy tolerates failures, slots whose new task has failed do not delay completion.</summary>
@@ -451,7 +451,7 @@ internal sealed class UpdateProgress
             return status.WithMessage($"{done}: {status.Message}", isPromoted ? status.Reason : UpdateReason.None);
         return status.WithMessage(failed.Length == 0
             ? done
-            : $"{done}, but {failed.Length} of its tasks failed, the last one{Reason(LastFailed(failed))}");
+            : $"{done}, but {failed.Length} of its tasks failed, the last one{ErrorSuffix(LastFailed(failed))}");
     }
 
     /// <summary>A global task on a node that its own spec allows, but that it must leave under the new spec.</summary>
@@ -459,10 +459,10 @@ internal sealed class UpdateProgress
         GlobalTasks.ExclusionOf(_plan.State, task, _service.Spec) is not null
         && PlacementFit.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
 
-    private bool IsNew(ServiceTask task) => _startedAt is { } began && task.Meta.CreatedAt >= began;
+    private bool IsCreatedInUpdate(ServiceTask task) => _startedAt is { } began && task.Meta.CreatedAt >= began;
 
     /// <summary>The task ended or restarted within the monitor period, or missed the deadline to be ready.</summary>
-    private bool HasFailed(ServiceTask task)
+    private bool CountsAsUpdateFailure(ServiceTask task)
     {
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
             return false;
@@ -480,7 +480,7 @@ internal sealed class UpdateProgress
     {
         // A prepared task may start only after its predecessor has stopped, so it fails only if that takes too long.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return _stopping.Value.TryGetValue(task.SlotKey, out var old) && _plan.IsDue(StopDueAt(old) + Deadline);
+            return _stoppingBySlot.Value.TryGetValue(task.SlotKey, out var old) && _plan.IsDue(StopDueAt(old) + Deadline);
         var start = UnreadySince(task);
         return _plan.IsDue((start > _startedAt ? start : _startedAt!.Value) + Deadline);
     }
@@ -496,10 +496,10 @@ internal sealed class UpdateProgress
         return Restarts.EarliestStartOf(task);
     }
 
-    private string Reason(ServiceTask task) => task.Status switch
+    private string ErrorSuffix(ServiceTask task) => task.Status switch
     {
         { Error.Length: > 0 } status => $": {status.Error}",
-        { State: TaskState.Ready } when _stopping.Value.TryGetValue(task.SlotKey, out var former) =>
+        { State: TaskState.Ready } when _stoppingBySlot.Value.TryGetValue(task.SlotKey, out var former) =>
             $": task {former.Id}, which it replaces, has not stopped",
         { State: < TaskState.Running } => ": it did not start in time",
         _ => "",

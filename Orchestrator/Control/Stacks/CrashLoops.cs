@@ -54,7 +54,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
     {
         if (ServiceOptions.Schedule.IsSet(other.Service.Spec))
             return null;
-        var runsOnce = OneShots.Includes(context.State, other.Service);
+        var runsOnce = OneShots.IsOneShot(context.State, other.Service);
         var isDependency = ServiceOptions.DependsOn.Of(crashing)
             .Contains(new(other.Service.Spec.Name, StartCondition.Started));
         return other.Tasks.Where(task => task is { MayStart: true, NodeId: not null } && !other.IsRecovering(task))

@@ -12,15 +12,15 @@ public static class DeployedImages
 
     /// <summary>Fills in the new revision's rolled-back images, and which of its images came from builds.</summary>
     /// <param name="current">the new revision, with the images that its own deployment has built</param>
-    public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> all)
+    public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> history)
     {
-        var restored = all.FirstOrDefault(item => item.Number == current.RollbackTo);
+        var rollbackTarget = history.FirstOrDefault(item => item.Number == current.RollbackTo);
         var redeployed = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
-        var earlier = (restored ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
+        var baselineByName = (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
-        var built = all.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf).ToHashSet();
+        var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf).ToHashSet();
         return current with
         {
             Services = services,
@@ -31,10 +31,10 @@ public static class DeployedImages
 
         string? RolledBackImageOf(RecordedService service)
         {
-            if (redeployed.Contains(service.Spec.Name) || !earlier.TryGetValue(service.Spec.Name, out var old))
+            if (redeployed.Contains(service.Spec.Name) || !baselineByName.TryGetValue(service.Spec.Name, out var old))
                 return null;
             var image = service.Spec.Template.Container.Image;
-            if (restored is not null) // a rollback: remember the image that it has not restored
+            if (rollbackTarget is not null) // a rollback: remember the image that it has not restored
                 return Of(old) == image ? null : Of(old);
             return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null; // until the image changes
         }

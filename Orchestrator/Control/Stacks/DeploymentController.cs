@@ -11,7 +11,7 @@ public sealed class DeploymentController : IController
     internal static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>When each stack's unrecorded changes are due to be recorded; null until the next decision.</summary>
-    private readonly Dictionary<string, DateTimeOffset?> _unrecorded = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DateTimeOffset?> _recordDueAt = new(StringComparer.Ordinal);
 
     public string Name => "deployments";
 
@@ -26,7 +26,7 @@ public sealed class DeploymentController : IController
         {
             var all = state.Services.Values.Select(KeyOf).OfType<string>()
                 .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();
-            all.ForEach(key => _unrecorded.TryAdd(key, null));
+            all.ForEach(key => _recordDueAt.TryAdd(key, null));
             return all;
         }
         return StacksChangedBy(change.Keys.Value, state, before);
@@ -37,13 +37,13 @@ public sealed class DeploymentController : IController
         var parts = key.Split('/', 2);
         var stack = parts[1];
         context = context with { State = context.State.In(parts[0]) };
-        if (_unrecorded.TryGetValue(key, out var recordAt) && recordAt is null)
-            _unrecorded[key] = recordAt = context.Now + DebounceDelay;
+        if (_recordDueAt.TryGetValue(key, out var recordAt) && recordAt is null)
+            _recordDueAt[key] = recordAt = context.Now + DebounceDelay;
         if (recordAt <= context.Now)
         {
             if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)
                 return new([new Transaction { Changes = record }], context.Now); // decide again after the commit
-            _unrecorded.Remove(key);
+            _recordDueAt.Remove(key);
             recordAt = null;
         }
         var routes = RouteTakeovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
@@ -74,20 +74,20 @@ public sealed class DeploymentController : IController
             else if ((state.Task(new(changed.Key)) ?? before.Task(new(changed.Key))) is { } task)
                 services.Add(task.ServiceId);
         foreach (var id in services)
-            keys.UnionWith(Affected(before.Service(id), state.Service(id), state));
+            keys.UnionWith(StacksToReconcile(before.Service(id), state.Service(id), state));
         keys.Remove(""); // stands for a revision that is in neither state
         return keys;
     }
 
     /// <summary>A new service revision must be recorded. Other changes matter only during a deployment.</summary>
-    private List<string> Affected(Service? old, Service? service, StateSnapshot state)
+    private List<string> StacksToReconcile(Service? old, Service? service, StateSnapshot state)
     {
         List<string> keys = [.. new[] { KeyOf(old), KeyOf(service) }.OfType<string>()];
         if (keys.Count == 0)
             return keys;
         if (old?.Revision != service?.Revision)
         {
-            keys.ForEach(key => _unrecorded.TryAdd(key, null));
+            keys.ForEach(key => _recordDueAt.TryAdd(key, null));
             return keys;
         }
         var isActive = !service!.PendingRoutes.IsEmpty || !old!.PendingRoutes.IsEmpty

@@ -50,14 +50,14 @@ public static class DeploymentLifecycle
         if (!history.HasExternalChanges)
             return [];
         // A stack that is being removed must not get a new history.
-        return [Change.Require(anyService), .. history.Store(WithCurrentState(context, history))];
+        return [Change.Require(anyService), .. history.Store(WithExternalRevision(context, history))];
     }
 
     /// <summary>Brings the history up to date, before a deployment or rollback changes the stack.</summary>
     public static ImmutableArray<Change> SyncHistory(ReconcileContext context, string stack)
     {
         var history = new StackRevisions(context.State, stack);
-        var next = WithCurrentState(context, history).ConvertAll(revision =>
+        var next = WithExternalRevision(context, history).ConvertAll(revision =>
             revision.Deployment?.State == DeploymentState.Running
                 ? ApplyStatus(revision, DeploymentProgress.Of(context, revision))
                 : revision);
@@ -82,7 +82,7 @@ public static class DeploymentLifecycle
         var deployment = request.Deployment!;
         var started = history.Record(request with { Number = StackRevisions.NumberAfter(history.All) });
         var next = history.All.ToList();
-        if (history.Newest is { } newest && IsSameDeploy(newest, started, state))
+        if (history.Newest is { } newest && IsRepeat(newest, started, state))
         {
             next.RemoveAt(next.Count - 1); // the merged revision replaces the newest
             started = MergeRepeat(newest, started);
@@ -158,7 +158,7 @@ public static class DeploymentLifecycle
     };
 
     /// <summary>Both revisions have the same objects, and the new one needs none that the newest one prunes.</summary>
-    private static bool IsSameDeploy(StackRevision newest, StackRevision started, StateSnapshot state)
+    private static bool IsRepeat(StackRevision newest, StackRevision started, StateSnapshot state)
     {
         var current = started;
         if (newest.Deployment is { IsActive: true } active)
@@ -209,7 +209,7 @@ public static class DeploymentLifecycle
     /// The closed revisions, plus an external one if the current state differs. That one replaces the last external
     /// revision if it is still being deployed and its services are unchanged.
     /// </summary>
-    private static List<StackRevision> WithCurrentState(ReconcileContext context, StackRevisions history)
+    private static List<StackRevision> WithExternalRevision(ReconcileContext context, StackRevisions history)
     {
         var next = history.WithCurrentState(context.Now);
         if (next is not [.., { Meta.Version: 0, IsExternal: true } current]) // version 0: not stored yet
@@ -217,7 +217,7 @@ public static class DeploymentLifecycle
         next.RemoveAt(next.Count - 1);
         var last = next.LastOrDefault();
         current = current with { Author = AuthorOf(context.State, last, current) };
-        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && Extends(current, last))
+        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && HasSameVersions(current, last))
         {
             next.RemoveAt(next.Count - 1);
             current = current with { Number = last.Number, Meta = last.Meta };
@@ -226,7 +226,7 @@ public static class DeploymentLifecycle
     }
 
     /// <summary>Every service that the last deployment waits for still has the same version.</summary>
-    private static bool Extends(StackRevision current, StackRevision last) => last.Services
+    private static bool HasSameVersions(StackRevision current, StackRevision last) => last.Services
         .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => current.Services.Any(
             now => now.Spec.Name == old.Spec.Name && TemplateIdentity.AreSameVersion(old.Spec, now.Spec)));
 

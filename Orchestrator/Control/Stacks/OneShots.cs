@@ -10,9 +10,9 @@ namespace Orchestrator.Control.Stacks;
 public static class OneShots
 {
     /// <summary>Waiting services poll, because the end of another service's task does not reconcile them.</summary>
-    public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    public static bool Includes(StateSnapshot state, Service service) =>
+    public static bool IsOneShot(StateSnapshot state, Service service) =>
         IsUnscheduledJob(service.Spec) || IsMigration(state, service);
 
     /// <summary>True if a task that exits with 0 is not restarted.</summary>
@@ -35,7 +35,7 @@ public static class OneShots
     /// <param name="state">the view of the stack's namespace</param>
     public static List<ServiceTask> RunningIn(StateSnapshot state, string stack) =>
     [
-        .. new StackObjects(state, stack).Services.Where(service => Includes(state, service))
+        .. new StackObjects(state, stack).Services.Where(service => IsOneShot(state, service))
             .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => IsRunning(state, task)),
     ];
 
@@ -65,9 +65,9 @@ public static class OneShots
 
     /// <summary>Makes each changed service wait for its own running one-shot tasks, and for migrations.</summary>
     /// <param name="before">the stack's namespace; <paramref name="after"/> adds the deployment's changes</param>
-    public static IEnumerable<Change> Protect(StateSnapshot before, StateSnapshot after, string stack)
+    public static IEnumerable<Change> WaitForRunning(StateSnapshot before, StateSnapshot after, string stack)
     {
-        var oneShots = new StackObjects(before, stack).Services.Where(service => Includes(before, service)).ToList();
+        var oneShots = new StackObjects(before, stack).Services.Where(service => IsOneShot(before, service)).ToList();
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
         var running = tasks.FindAll(task => MayRun(before, task));
         // Fails the transaction if the leader starts one of the idle tasks before the deployment is committed.
@@ -80,7 +80,7 @@ public static class OneShots
         {
             var old = before.Service(service.Id);
             var awaited = running.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
-            if (awaited.Count > 0 && (old is null ? Includes(after, service) : ReplacesTasks(old, service)))
+            if (awaited.Count > 0 && (old is null ? IsOneShot(after, service) : ReplacesTasks(old, service)))
                 yield return Change.Update(service with
                 {
                     AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = WithOpenRuns(service, old, awaited),
@@ -89,12 +89,12 @@ public static class OneShots
     }
 
     /// <summary>Adds that wait to the changes that update one service, such as those of a deploy webhook.</summary>
-    public static ImmutableArray<Change> Protect(StateSnapshot state, Service old, ImmutableArray<Change> changes)
+    public static ImmutableArray<Change> WaitForRunning(StateSnapshot state, Service old, ImmutableArray<Change> changes)
     {
         if (state.Format < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
-        foreach (var change in Protect(state.In(old.Namespace), after.In(old.Namespace), stack))
+        foreach (var change in WaitForRunning(state.In(old.Namespace), after.In(old.Namespace), stack))
             changes = change.Kind == ChangeKind.Require ? changes.Add(change) : WithService(changes, change);
         return changes;
     }

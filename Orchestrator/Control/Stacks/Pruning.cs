@@ -25,7 +25,7 @@ public static class Pruning
             HasChanged(before, service) || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });
 
     /// <summary>Whether a service must be removed at once, because another one takes its data or a host port.</summary>
-    public static bool MustPrecede(StateSnapshot before, StateSnapshot after, Service pruned) =>
+    public static bool MustRemoveAtOnce(StateSnapshot before, StateSnapshot after, Service pruned) =>
         after.Services.Values.Where(next => HasChanged(before, next))
             .Any(next => TakesOver(pruned.Spec, before.Service(next.Id)?.Spec, next.Spec));
 
@@ -34,15 +34,15 @@ public static class Pruning
 
     private static bool TakesOver(ServiceSpec pruned, ServiceSpec? old, ServiceSpec next)
     {
-        var gained = DataOf(next).Except(DataOf(old)).ToList();
-        var takesData = DataOf(pruned).Any(source => gained.Exists(other => MountSources.Overlap(source, other)));
+        var gained = WritableSourcesOf(next).Except(WritableSourcesOf(old)).ToList();
+        var takesData = WritableSourcesOf(pruned).Any(source => gained.Exists(other => MountSources.Overlap(source, other)));
         var takesPort = HostPortsOf(next).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned)).Any();
         var mayTakeUndeclaredPort = old is null && UsesHostNetwork(next) && UsesHostNetwork(pruned);
         return takesData || takesPort || mayTakeUndeclaredPort;
     }
 
     /// <summary>The volumes and host paths that the tasks can write to.</summary>
-    public static IEnumerable<string> DataOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
+    public static IEnumerable<string> WritableSourcesOf(ServiceSpec? spec) => (spec?.Template.AllMounts() ?? [])
         .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
         .Select(mount => Path.TrimEndingDirectorySeparator(mount.Source));
 
@@ -50,16 +50,16 @@ public static class Pruning
     public static ImmutableArray<Change> RemoveBlocking(ReconcileContext context, StackRevision revision)
     {
         var (state, deployment) = (context.State, revision.Deployment!);
-        var pruned = Remaining(state, revision).OfType<Service>().ToList();
+        var pruned = PendingRemovals(state, revision).OfType<Service>().ToList();
         if (pruned.Count == 0)
             return [];
         foreach (var service in deployment.Services.Select(state.ServiceNamed).OfType<Service>())
         {
             ServiceTask[] unplaced = [.. state.TasksOf(service.Id).Values
-                .Where(task => task.Desired <= TaskState.Complete && HeldResources.FitsNoNode(task))];
+                .Where(task => task.Desired <= TaskState.Complete && HeldResources.IsUnschedulable(task))];
             if (unplaced.Length == 0 || BlockersOf(context, unplaced, pruned) is not { } blockers)
                 continue;
-            return WouldInterrupt(state, revision) ? [] : [Change.Require(revision), .. Remove(context, blockers)];
+            return WouldInterruptJobOrRestore(state, revision) ? [] : [Change.Require(revision), .. Remove(context, blockers)];
         }
         return [];
     }
@@ -85,9 +85,9 @@ public static class Pruning
     /// <summary>Removes the next unused objects, services first, or ends the deployment. Empty while waiting.</summary>
     public static ImmutableArray<Change> Next(ReconcileContext context, StackRevision revision)
     {
-        if (WouldInterrupt(context.State, revision))
+        if (WouldInterruptJobOrRestore(context.State, revision))
             return [];
-        var remaining = Remaining(context.State, revision).ToList();
+        var remaining = PendingRemovals(context.State, revision).ToList();
         var unused = UnusedAmong(context.State, remaining);
         if (unused.OfType<Service>().ToList() is [_, ..] services)
             return [Change.Require(revision), .. Remove(context, services)];
@@ -113,14 +113,14 @@ public static class Pruning
         });
     }
 
-    private static IEnumerable<IStoreObject> Remaining(StateSnapshot state, StackRevision revision) =>
+    private static IEnumerable<IStoreObject> PendingRemovals(StateSnapshot state, StackRevision revision) =>
         revision.Deployment!.Removals.Select(removal => StoredKinds.Of(removal.Table).Find(state, removal.Key))
             .OfType<IStoreObject>();
 
     /// <summary>A removal would interrupt a one-shot job, such as a database migration, or a volume restore.</summary>
-    private static bool WouldInterrupt(StateSnapshot state, StackRevision revision)
+    private static bool WouldInterruptJobOrRestore(StateSnapshot state, StackRevision revision)
     {
-        var pruned = Remaining(state, revision).OfType<Service>().ToList();
+        var pruned = PendingRemovals(state, revision).OfType<Service>().ToList();
         return pruned.Count > 0 && (OneShots.RunningIn(state, revision.Stack).Count > 0
             || pruned.SelectMany(service => state.TasksOf(service.Id).Values)
                 .Any(task => VolumeHolds.RestoredBy(state, task) is not null));

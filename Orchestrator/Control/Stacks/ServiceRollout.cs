@@ -55,14 +55,14 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     public RolloutStatus Decide()
     {
         if (service.Spec.Mode.IsJob)
-            return OfJob();
+            return StatusOfJob();
         return UpdateGate.StatusOf(_state, service) switch
         {
             { State: UpdateState.Paused, Canary: > 0, HasFailed: false } canary =>
                 new(RolloutStage.AwaitsPromotion, canary.Message),
             { IsPaused: true } paused => new(RolloutStage.Failed, paused.Message),
             { IsInProgress: true } status => new(RolloutStage.Pending, AwaitedJobReason ?? status.Message),
-            _ => OfTasks(),
+            _ => StatusOfTasks(),
         };
     }
 
@@ -70,7 +70,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     public bool IsRecovering(ServiceTask task) =>
         HasCrashed(task) && !(task.Status.IsServing && RecoveredAt(task) <= context.Now);
 
-    private TimeSpan Monitor => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
+    private TimeSpan MonitorPeriod => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
     /// <summary>Pruning or a switch of HTTP routes follows, or the user has set a monitor period.</summary>
     private bool NeedsMonitoring =>
@@ -78,12 +78,12 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     /// <summary>How long a task must run to be stable. A rolling update has already monitored its tasks.</summary>
     private TimeSpan MinRunTime =>
-        NeedsMonitoring && service.UpdateStatus is null && Monitor > StableTime ? Monitor : StableTime;
+        NeedsMonitoring && service.UpdateStatus is null && MonitorPeriod > StableTime ? MonitorPeriod : StableTime;
 
     private string? AwaitedJobReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
 
     /// <summary>Scheduled runs do not belong to a deployment.</summary>
-    private RolloutStatus OfJob()
+    private RolloutStatus StatusOfJob()
     {
         if (ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest is not { } run)
             return RolloutStatus.Ready;
@@ -95,7 +95,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         };
     }
 
-    private RolloutStatus OfTasks()
+    private RolloutStatus StatusOfTasks()
     {
         if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task)) is { } ended)
             return new(RolloutStage.Failed, $"task {ended.Id} has failed and is not restarted: {ended.Status.Error}");
@@ -130,12 +130,12 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     private DateTimeOffset RecoveredAt(ServiceTask task)
     {
         if (task.Status.Restarts > 0)
-            return task.Meta.UpdatedAt + Monitor;
+            return task.Meta.UpdatedAt + MonitorPeriod;
         var longestRun = _state.TasksOf(service.Id).Values
             .Where(other => other.SlotKey == task.SlotKey && other.Revision == task.Revision
                 && TaskEnds.HasFailed(other))
             .Select(other => other.Meta.UpdatedAt - other.RunningSince).Where(run => run < Defaults.StableRun).Max();
-        var margin = Monitor > StableTime ? Monitor : StableTime;
+        var margin = MonitorPeriod > StableTime ? MonitorPeriod : StableTime;
         return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;
     }
 }

@@ -35,16 +35,16 @@ public static class StackRetention
     }
 
     /// <summary>Removing a secret or config also deletes the retained versions with the same name.</summary>
-    public static IEnumerable<Change> Erase(StateSnapshot state, TaskFile file) => state.All(StoredKinds.PrunedFiles)
+    public static IEnumerable<Change> DeleteRetained(StateSnapshot state, TaskFile file) => state.All(StoredKinds.PrunedFiles)
         .Values.Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
         .Select(Change.Delete);
 
-    public static PrunedFile? Pruned(StateSnapshot state, string stack, FileId id) =>
+    public static PrunedFile? FindRetained(StateSnapshot state, string stack, FileId id) =>
         state.All(StoredKinds.PrunedFiles).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + id.Value);
 
     /// <summary>The revision's files, except those that its own deployment pruned after recording it.</summary>
     public static IEnumerable<RecordedFile> FilesOf(StateSnapshot state, StackRevision revision) =>
-        revision.Files.Where(file => Pruned(state, revision.Stack, file.Id)?.PrunedIn != revision.Number);
+        revision.Files.Where(file => FindRetained(state, revision.Stack, file.Id)?.PrunedIn != revision.Number);
 
     /// <summary>Deletes these revisions, and the versions of files that only they needed.</summary>
     public static IEnumerable<Change> Delete(StateSnapshot state, string stack, IReadOnlyList<StackRevision> revisions)
@@ -56,7 +56,7 @@ public static class StackRetention
         return
         [
             .. revisions.Select(Change.Delete),
-            .. released.Select(id => Pruned(state, stack, id)).OfType<PrunedFile>().Select(Change.Delete),
+            .. released.Select(id => FindRetained(state, stack, id)).OfType<PrunedFile>().Select(Change.Delete),
             .. FileVersions.Expired(state, released, revisions),
         ];
     }
@@ -67,7 +67,7 @@ public static class StackRetention
         if (state.Scope is null || !changes.Any(change => change.Kind == ChangeKind.Delete))
             return changes;
         var deleted = changes.Where(change => change.Kind == ChangeKind.Delete).ToList();
-        var keys = deleted.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
+        var deletedKeys = deleted.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
         var stacks = deleted.Select(change => StoredKinds.Of(change.Table).Find(state, change.Key))
             .Select(StackObjects.StackOf).OfType<string>().Distinct();
         foreach (var stack in stacks)
@@ -76,8 +76,8 @@ public static class StackRetention
             // Not while a client is still deploying (IsOpen), or if these changes retain a file for a rollback.
             if (history.Newest is not { IsOpen: false } || changes.Any(change => change.Value is PrunedFile))
                 continue;
-            if (new StackObjects(state, stack).All.All(value => keys.Contains(value.Key)))
-                changes = changes.AddRange(Delete(state, stack, history.All).Where(row => keys.Add(row.Key)).ToList());
+            if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))
+                changes = changes.AddRange(Delete(state, stack, history.All).Where(row => deletedKeys.Add(row.Key)).ToList());
         }
         return changes;
     }

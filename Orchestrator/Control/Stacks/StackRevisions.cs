@@ -33,7 +33,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public StackRevision? LastSucceeded => All.LastOrDefault(rev => rev.HasSucceeded && !HasFailed(rev));
 
     /// <summary>The default target of a rollback; null if there is none.</summary>
-    public ulong? Previous
+    public ulong? DefaultRollbackTarget
     {
         get
         {
@@ -46,7 +46,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     }
 
     /// <summary>Whether other commands have changed the stack since its newest revision.</summary>
-    public bool HasExternalChanges => Open is null && Differs(LastClosed);
+    public bool HasExternalChanges => Open is null && DiffersFromCurrent(LastClosed);
 
     private StackRevision? LastClosed => All.LastOrDefault(revision => !revision.IsOpen);
 
@@ -83,7 +83,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
         var next = All.Where(rev => !rev.IsOpen).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
-        if (!Differs(LastClosed))
+        if (!DiffersFromCurrent(LastClosed))
             return next;
         var current = Record(Open ?? new StackRevision
         {
@@ -120,16 +120,16 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         var next = All.Where(rev => !rev.IsOpen).ToList();
         var current = Record(Open ?? request with { Number = NumberAfter(next) });
         if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, current))
-            next.Add(Tracked(current));
+            next.Add(WithDeploymentRecord(current));
         else if (next.Count > 0 && IsRetry(next[^1]))
-            next[^1] = Tracked(next[^1] with { HasFailed = false, Services = current.Services });
+            next[^1] = WithDeploymentRecord(next[^1] with { HasFailed = false, Services = current.Services });
         return Store(next);
 
         // The same specs were applied again after an unsuccessful attempt, so its revision is reused.
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
             && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
-        StackRevision Tracked(StackRevision revision) => state.Format < Formats.Version05 // 0.4 has no such record
+        StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05 // 0.4 has no such record
             ? revision
             : DeploymentLifecycle.WithDeployment(
                 revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
@@ -173,11 +173,11 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             return revision.HasSucceeded;
         // A partial deployment also records the stack's other services, without waiting for them.
         var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
-        return revision.HasSucceeded && !untouched.Any(service => IsLeftOver(service.Spec, revision.Number));
+        return revision.HasSucceeded && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
     }
 
     /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>
-    private bool IsLeftOver(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
+    private bool IsFromFailedDeployment(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
         && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
         && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));
 
@@ -185,17 +185,17 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
 
     /// <summary>Compares with the stack, ignoring pending prunes, automatic rollbacks and expired jobs.</summary>
-    private bool Differs(StackRevision? recorded)
+    private bool DiffersFromCurrent(StackRevision? recorded)
     {
         recorded ??= new() { Stack = stack };
         var current = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
-        var ignored = recorded.Services.Where(IsIgnored).Select(rev => rev.Spec.Name).ToHashSet(StringComparer.Ordinal);
-        return !HaveSameObjects(Without(recorded), Without(current));
+        var ignored = recorded.Services.Where(IsExpiredOrRolledBack).Select(rev => rev.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        return !HaveSameObjects(WithoutIgnored(recorded), WithoutIgnored(current));
 
-        StackRevision Without(StackRevision revision) =>
+        StackRevision WithoutIgnored(StackRevision revision) =>
             revision with { Services = revision.Services.RemoveAll(rev => ignored.Contains(rev.Spec.Name)) };
 
-        bool IsIgnored(RecordedService rev) => state.ServiceNamed(rev.Spec.Name) is null
+        bool IsExpiredOrRolledBack(RecordedService rev) => state.ServiceNamed(rev.Spec.Name) is null
             ? ServiceOptions.TimeToLive.IsSet(rev.Spec)
             : Untracked.WasRolledBack(rev);
     }

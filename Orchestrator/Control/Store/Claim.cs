@@ -32,10 +32,10 @@ public static class Claim
 
     /// <summary>The prefix for the services and revisions that share this service's network or volumes.</summary>
     /// <param name="ns">the namespace in its stored form: empty for the default one</param>
-    public static string OnSource(string ns, string nameOrId) => $"source/{ns}/{nameOrId.ToLowerInvariant()}/";
+    public static string OnSharedService(string ns, string nameOrId) => $"source/{ns}/{nameOrId.ToLowerInvariant()}/";
 
     /// <summary>The prefix for the services and revisions that wait for this service.</summary>
-    /// <inheritdoc cref="OnSource"/>
+    /// <inheritdoc cref="OnSharedService"/>
     public static string OnAwaited(string ns, string nameOrId) => $"awaited/{ns}/{nameOrId.ToLowerInvariant()}/";
 
     /// <summary>The prefix for the services on this network that probe which of their tasks is the primary.</summary>
@@ -45,7 +45,7 @@ public static class Claim
     public static string Credential(string digest) => $"credential/{digest}";
 
     /// <summary>The prefix of the claims that block the object's deletion; null for kinds without any.</summary>
-    internal static string? On(IStoreObject value) => value switch
+    internal static string? DeletionBlockingPrefixOf(IStoreObject value) => value switch
     {
         SwarmNetwork network => OnNetwork(network.Id),
         TaskFile file => OnFile(file.Id),
@@ -56,10 +56,10 @@ public static class Claim
 
     internal static IEnumerable<string> Of(IStoreObject value) =>
         value is INamespaced { Namespace.Length: > 0 } or IRoleHolder or SwarmNetwork { SharedWith.IsEmpty: false }
-            ? OfResources(value).Concat(OfAccess(value))
+            ? OfResources(value).Concat(OfNamespacesAndRoles(value))
             : OfResources(value);
 
-    private static IEnumerable<string> OfAccess(IStoreObject value)
+    private static IEnumerable<string> OfNamespacesAndRoles(IStoreObject value)
     {
         var owner = $"{(int)Change.TableOf(value)}/{value.Key}";
         if (value is INamespaced { Namespace: { Length: > 0 } ns })
@@ -100,7 +100,7 @@ public static class Claim
             yield return Port(port);
         foreach (var claim in RouteIndex.ClaimsOf(service).Concat(RouteClaims.Of(service)))
             yield return claim;
-        foreach (var claim in FeatureIndex.ClaimsOf(service))
+        foreach (var claim in FeatureIndex.IndexKeysOf(service))
             yield return claim;
     }
 
@@ -111,7 +111,7 @@ public static class Claim
             .Concat(OfReferences(revision.Spec, ReferenceKind.AwaitedService, revision.Key));
         if (revision.DeferredStop is { } stop)
             claims = claims.Concat(OfAddresses(stop.VirtualAddresses.AddRange(stop.PrimaryAddresses)));
-        return FeatureIndex.ClaimOf(revision) is { } feature ? claims.Append(feature) : claims;
+        return FeatureIndex.IndexKeyOf(revision) is { } feature ? claims.Append(feature) : claims;
     }
 
     private static IEnumerable<string> OfReferences(ServiceSpec spec, ReferenceKind kind, string owner)
@@ -128,7 +128,7 @@ public static class Claim
         ReferenceKind.DomainSecret => RouteIndex.OnSecret(ns, target),
         ReferenceKind.DomainConfig => RouteClaims.OnConfig(ns, target),
         ReferenceKind.Network => OnNetwork(new(target)),
-        ReferenceKind.SharedService => OnSource(ns, target),
+        ReferenceKind.SharedService => OnSharedService(ns, target),
         ReferenceKind.AwaitedService => OnAwaited(ns, target),
         ReferenceKind.AuthServer => RouteClaims.OnForwardAuth,
         ReferenceKind.PullSecret or ReferenceKind.Image or ReferenceKind.Volume or ReferenceKind.ServiceAccount => null,

@@ -33,7 +33,7 @@ public static class FeatureIndex
     public static IEnumerable<ServiceRevision> WithPushedImage(StateSnapshot state) =>
         Find(state, state.Revisions, Pushed);
 
-    public static IEnumerable<string> ClaimsOf(Service service)
+    public static IEnumerable<string> IndexKeysOf(Service service)
     {
         if (NetworkPolicyOptions.AllowFrom.IsSet(service.Spec))
             yield return AllowList + service.Key;
@@ -45,7 +45,7 @@ public static class FeatureIndex
             yield return Canary + service.Key;
     }
 
-    public static string? ClaimOf(ServiceRevision revision) =>
+    public static string? IndexKeyOf(ServiceRevision revision) =>
         revision.Spec.Template.AnyContainer(container => PushedReference.IsPushed(container.Image))
             ? Pushed + revision.Key
             : null;

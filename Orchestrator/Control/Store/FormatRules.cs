@@ -167,7 +167,7 @@ public static class FormatRules
     {
         { HasAutomaticOrder: true } => Formats.DataSafety,
         _ when spec.Template.HasUploads() => Formats.DataSafety,
-        _ when PodFeatures.FirstOf(spec.Template) is not null => Formats.Pods,
+        _ when PodFeatures.FirstUsedBy(spec.Template) is not null => Formats.Pods,
         { Namespace.Length: > 0 } => Formats.Teams,
         { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Formats.Teams,
         { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Formats.Volumes,

@@ -3,8 +3,8 @@ namespace Orchestrator.Control.Store;
 /// <summary>Finds published ports that collide with those of the gateway, the HTTP ingress proxy.</summary>
 public static class GatewayPorts
 {
-    private const string Publishers = "tcp-publisher/";
-    private const string Ranges = $"{Publishers}range/";
+    private const string PortKeyPrefix = "tcp-publisher/";
+    private const string RangeKeyPrefix = $"{PortKeyPrefix}range/";
 
     public static GatewayPlacement PlacementOf(StateSnapshot state) =>
         SettingsOf(state)?.Placement ?? GatewayPlacement.Default;
@@ -18,7 +18,7 @@ public static class GatewayPorts
 
     /// <summary>The index key prefixes under which all objects that may collide are found.</summary>
     public static string[] PrefixesOf(GatewayPlacement gateway) =>
-        [$"{Publishers}{gateway.HttpPort}/", $"{Publishers}{gateway.HttpsPort}/", Ranges];
+        [$"{PortKeyPrefix}{gateway.HttpPort}/", $"{PortKeyPrefix}{gateway.HttpsPort}/", RangeKeyPrefix];
 
     /// <summary>If the gateway runs only on some nodes, the scheduler keeps host-mode ports away from those.</summary>
     /// <returns>a port that the object cannot publish while any domain exists, or 0</returns>
@@ -54,7 +54,7 @@ public static class GatewayPorts
         && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);
 
     private static string PrefixOf(PortConfig port) =>
-        port.PublishedEnd > port.Published ? Ranges : $"{Publishers}{port.Published}/";
+        port.PublishedEnd > port.Published ? RangeKeyPrefix : $"{PortKeyPrefix}{port.Published}/";
 
     private static bool IsFixedTcp(PortConfig port) => port is { Protocol: PortProtocol.Tcp, Published: > 0 };
 

@@ -21,9 +21,9 @@ internal static class QueueEvents
     {
         if (task.Eviction is { Preemptor: not null } eviction && batch.After.Format >= Formats.Usage
             && batch.Before.Task(task.Id)?.Eviction?.Preemptor is null)
-            batch.Add(Table.Tasks, Preempt, task.Key, Of(batch, task, task.NodeId).Add("reason", eviction.Reason));
+            batch.Add(Table.Tasks, Preempt, task.Key, TaskAttributes(batch, task, task.NodeId).Add("reason", eviction.Reason));
         if (task.Nomination is { IsHold: true } hold && batch.Before.Task(task.Id)?.Nomination != hold)
-            batch.Add(Table.Tasks, Hold, task.Key, Of(batch, task, hold.Node));
+            batch.Add(Table.Tasks, Hold, task.Key, TaskAttributes(batch, task, hold.Node));
     }
 
     private static void EmitSettings(EventBatch batch, Change change)
@@ -34,7 +34,7 @@ internal static class QueueEvents
                 .Add("queue", row.Queue is null ? "none" : string.Join(' ', row.Queue.Describe())));
     }
 
-    private static Attributes Of(EventBatch batch, ServiceTask task, NodeId? node)
+    private static Attributes TaskAttributes(EventBatch batch, ServiceTask task, NodeId? node)
     {
         var spec = batch.After.SpecOf(task);
         var attributes = Named(batch.After.NameOf(task), spec.Namespace).Add("service", spec.Name);

@@ -25,6 +25,6 @@ public static class RouteClaims
 
     public static string OnConfig(string ns, string name) => $"route-config/{ns}/{name.ToLowerInvariant()}/";
 
-    public static IEnumerable<Service> Owners(StateSnapshot state, string prefix) =>
+    public static IEnumerable<Service> ServicesWithPrefix(StateSnapshot state, string prefix) =>
         state.Claims.StartingWith(prefix).Select(claim => state.Unscoped.Services[claim.Value]);
 }

@@ -55,7 +55,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     }
 
     /// <summary>Only these changes are checked, so that a stored conflict does not block all other updates.</summary>
-    public static bool IsAffected(Service? old, Service service, GatewayPlacement gateway)
+    public static bool NeedsConflictCheck(Service? old, Service service, GatewayPlacement gateway)
     {
         var collides = GatewayPorts.CollisionOf(service, gateway) > 0;
         if (collides && (old is null || GatewayPorts.CollisionOf(old, gateway) == 0))
@@ -66,7 +66,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
             || Differs(GatewayOptions.Redirects, old, service) || Differs(GatewayOptions.Tls, old, service);
     }
 
-    public Service? AnyOwner() => Owners(Routes).FirstOrDefault();
+    public Service? AnyServiceWithDomain() => Owners(Routes).FirstOrDefault();
 
     public Service? OwnerOf(string host, string path) => Owners(RoutePrefix(host, path)).FirstOrDefault();
 

@@ -73,11 +73,11 @@ internal sealed class StateBuilder
         var gateway = stored ?? GatewayPlacement.Default;
         var conflicts = value switch
         {
-            Service service => RouteIndex.IsAffected((Service?)old, service, gateway)
+            Service service => RouteIndex.NeedsConflictCheck((Service?)old, service, gateway)
                 && Routes().ConflictOf(service, gateway) is not null,
             // The gateway cannot use ports that are already published, unless no service has a domain.
             GatewaySettings { Placement: var next } when (next ?? stored) is not null =>
-                Routes().AnyOwner() is not null && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
+                Routes().AnyServiceWithDomain() is not null && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
             _ => false,
         };
         return conflicts ? new Refusal(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;
@@ -184,7 +184,7 @@ internal sealed class StateBuilder
         var isUsedByDomain = Format >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
             && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
         // Claims also index references: each user of an object has a key with that object's prefix.
-        return isUsedByDomain || (Claim.On(stored) is { } prefix && _claims.HasAny(prefix));
+        return isUsedByDomain || (Claim.DeletionBlockingPrefixOf(stored) is { } prefix && _claims.HasAny(prefix));
     }
 
     private bool IsUsed(ServiceRevision revision) =>

@@ -46,7 +46,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     {
         if (old?.NodeId is { } oldNode && oldNode != task.NodeId)
             _byNode.Open(oldNode.Value).Remove(old.Key);
-        if (old is null || UseOf(old) != UseOf(task) || !ReferenceEquals(old.Grant, task.Grant)
+        if (old is null || UsageInputsOf(old) != UsageInputsOf(task) || !ReferenceEquals(old.Grant, task.Grant)
             || !old.Status.Ports.AsSpan().SequenceEqual(task.Status.Ports.AsSpan()))
         {
             AddUsage(old, content, -1);
@@ -114,7 +114,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     private static bool HasFailed(ServiceTask task) =>
         task.NodeId is not null && task.Status.State is TaskState.Failed or TaskState.Rejected;
 
-    private static (NodeId? Node, bool Holds, ulong Revision) UseOf(ServiceTask task) =>
+    private static (NodeId? Node, bool HoldsResources, ulong Revision) UsageInputsOf(ServiceTask task) =>
         (task.NodeId, task.Status.State.HoldsResources(), task.Revision);
 
     public static bool OccupiesNode(ServiceTask task) =>

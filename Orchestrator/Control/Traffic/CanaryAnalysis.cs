@@ -47,7 +47,7 @@ public static class CanaryAnalysis
         StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
         var (step, reason) = Evaluate(state, service, evidence, now);
-        var (status, text) = (service.UpdateStatus!, $"{reason} ({Numbers(evidence)})");
+        var (status, text) = (service.UpdateStatus!, $"{reason} ({FailureCounts(evidence)})");
         switch (step)
         {
             case CanaryStep.Promote:
@@ -86,12 +86,12 @@ public static class CanaryAnalysis
             return new(CanaryStep.RollBack, failure);
         var duration = CanaryOptions.Analysis.Of(spec);
         var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
-        var hasTime = now - evidence.Since < limit;
+        var isBeforeDeadline = now - evidence.Since < limit;
         if ((AwaitedPeriod() ?? MissingEvidence(evidence, spec, tolerance)) is not { } awaited)
             return new(CanaryStep.Promote, evidence.Total.Canary.Attempts == 0
                 ? "it received no requests, and none are required"
                 : $"its error rate is at most {tolerance} above the old revision's");
-        if (hasTime)
+        if (isBeforeDeadline)
             return new(CanaryStep.Wait, $"waiting for {awaited}");
         return new(StepAfterTimeout(spec), $"the analysis waited {Text(limit)} for {awaited}");
 
@@ -101,7 +101,7 @@ public static class CanaryAnalysis
             if (ReadyAt(state, service) is not { } readyAt)
                 return "the canary tasks to become ready";
             var start = new[] { readyAt + CanaryEvidence.WarmUp, evidence.Since }.Max();
-            return hasTime && now < start + duration ? $"the end of the analysis period of {Text(duration)}" : null;
+            return isBeforeDeadline && now < start + duration ? $"the end of the analysis period of {Text(duration)}" : null;
         }
     }
 
@@ -171,7 +171,7 @@ public static class CanaryAnalysis
         return ((rate + (weight / 2) + (side * spread)) / (1 + weight)) - rate;
     }
 
-    private static string Numbers(CanaryEvidence evidence) =>
+    private static string FailureCounts(CanaryEvidence evidence) =>
         $"failed requests: canary {Text(evidence.Total.Canary)}, old revision {Text(evidence.Total.Old)}"
         + (evidence.MissingNodes > 0 ? Text($"; nodes that did not respond: {evidence.MissingNodes}") : "");
 

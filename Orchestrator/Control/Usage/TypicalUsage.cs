@@ -9,7 +9,7 @@ internal sealed class TypicalUsage
     private static readonly TimeSpan Smoothing = TimeSpan.FromMinutes(5);
 
     /// <summary>Earlier samples of a task would make a large new service look small.</summary>
-    private static readonly TimeSpan StartUp = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the average is kept for a service without tasks, such as a nightly job.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromDays(2);
@@ -30,8 +30,8 @@ internal sealed class TypicalUsage
             {
                 ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(sums, task.ServiceId, out var isListed);
                 if (!isListed)
-                    sum.IsFirst = !_averages.ContainsKey(task.ServiceId);
-                if (!sum.IsFirst || !IsStarting(state.Task(task.TaskId), sample.At))
+                    sum.IsNewService = !_averages.ContainsKey(task.ServiceId);
+                if (!sum.IsNewService || !IsStarting(state.Task(task.TaskId), sample.At))
                     sum.Add(task.Rates);
             }
         foreach (var (service, sum) in sums)
@@ -51,7 +51,7 @@ internal sealed class TypicalUsage
 
     private static bool IsStarting(ServiceTask? task, DateTimeOffset at) =>
         task is { Status.State: <= TaskState.Running } && (task.Status.State < TaskState.Running
-            || (at - (task.RunningSince ?? task.Status.Timestamp)).Duration() < StartUp);
+            || (at - (task.RunningSince ?? task.Status.Timestamp)).Duration() < WarmUp);
 
     private sealed record Average(UsageRates Rates, TimeSpan Covered, TimeSpan At);
 
@@ -64,7 +64,7 @@ internal sealed class TypicalUsage
         private int _count;
 
         /// <summary>The service has no average yet. Only then is it worth looking up each task.</summary>
-        public bool IsFirst { get; set; }
+        public bool IsNewService { get; set; }
 
         public readonly bool IsEmpty => _count == 0;
 

@@ -75,7 +75,7 @@ public static class DumpLoads
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
-        VolumeHolds.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.IsStaying(task));
+        VolumeHolds.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.KeepsSlot(task));
 
     /// <summary>Isolation only stops traffic, so jobs, read-only users and dependent services must wait.</summary>
     /// <returns>the copy whose load the task waits for, or null</returns>

@@ -48,7 +48,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         {
             var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
-            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => NodesFor([one]).Count))
+            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => EligibleNodesOriginFirst([one]).Count))
                 ChoosePin(service, group);
         }
         return PlacementRecords.Changes(state, _records.Values, now);
@@ -86,7 +86,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     /// <summary>The service already runs without a pin, so its data may be on any node.</summary>
     private bool StaysUnpinned(ServicePaths service)
     {
-        if (LastNodesOf(service.Spec).Skip(1).Any())
+        if (UnpinnedDataNodesOf(service.Spec).Skip(1).Any())
             return true; // it has written on several nodes
         if (state.ServiceNamed(service.Spec.Name)?.Spec is not { } stored)
             return false;
@@ -115,10 +115,10 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         var sharers = RecordsWithSamePaths(service).OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!))
             .ToList();
         // By preference: the node of its own data, of services with the same paths, of its group, of its group's data.
-        var candidates = DataNodesOf(service).Select(PinTo)
+        var candidates = NodesWithDataOf(service).Select(PinTo)
             .Concat(sharers.Select(row => row.Pin!))
             .Concat(group.Select(other => _records.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>())
-            .Concat(group.SelectMany(DataNodesOf).Select(PinTo));
+            .Concat(group.SelectMany(NodesWithDataOf).Select(PinTo));
         var pin = candidates.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
         Put(service, pin with { Paths = service.Paths });
         if (!service.Paths.IsEmpty)
@@ -151,7 +151,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private HostPathPin NewPin(ServicePaths service, List<ServicePaths> group)
     {
-        var nodes = NodesFor(group) is { Count: > 0 } forGroup ? forGroup : NodesFor([service]);
+        var nodes = EligibleNodesOriginFirst(group) is { Count: > 0 } forGroup ? forGroup : EligibleNodesOriginFirst([service]);
         if (nodes.Count == 0)
             return PinTo(origin);
         // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.
@@ -166,7 +166,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 
-    private List<Node> NodesFor(List<ServicePaths> services) =>
+    private List<Node> EligibleNodesOriginFirst(List<ServicePaths> services) =>
     [
         .. state.Nodes.Values
             .Where(node => node.IsSchedulable || (isLocal && node.Id == origin.Id))
@@ -174,12 +174,12 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             .OrderBy(node => node.Id != origin.Id),
     ];
 
-    private IEnumerable<Node> DataNodesOf(ServicePaths service) => service.Volumes
+    private IEnumerable<Node> NodesWithDataOf(ServicePaths service) => service.LocalVolumeNames
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
-        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(service.Spec));
+        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(UnpinnedDataNodesOf(service.Spec));
 
     /// <summary>The nodes where tasks of this service name have written to unpinned host paths.</summary>
-    private IEnumerable<Node> LastNodesOf(ServiceSpec spec)
+    private IEnumerable<Node> UnpinnedDataNodesOf(ServiceSpec spec)
     {
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayHoldData(path.Source));

@@ -36,7 +36,7 @@ public static class HostPathPins
         state.Placements.Values.Where(record => record.Pin is { Paths.IsEmpty: false } && record.Namespace == ns);
 
     /// <summary>Adds all records on the same node that share writable paths with these, directly or not.</summary>
-    public static List<PlacementRecord> WithSharers(
+    public static List<PlacementRecord> WithRecordsSharingData(
         IEnumerable<PlacementRecord> first, IEnumerable<PlacementRecord> all)
     {
         var group = first.ToList();
@@ -73,7 +73,7 @@ public static class HostPathPins
     public static void UpdateFrom(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
     {
         var spec = state.SpecOf(task);
-        var record = Current(state.Placements[KeyOf(spec)]);
+        var record = WithPendingChange(state.Placements[KeyOf(spec)]);
         if (record.Pin is not { } pin || task.Desired > TaskState.Complete
             || task.NodeId is not { } id || state.Node(id) is not { } node)
             return;
@@ -92,9 +92,9 @@ public static class HostPathPins
         if (!isPathMissing)
             return;
         if (pin.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
-            MovePins(WithSharers([record], RecordsIn(state, spec.Namespace).Select(Current)), id, next, changed);
+            MovePins(WithRecordsSharingData([record], RecordsIn(state, spec.Namespace).Select(WithPendingChange)), id, next, changed);
 
-        PlacementRecord Current(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
+        PlacementRecord WithPendingChange(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
     }
 
     /// <summary>Services that share data move together, or not at all.</summary>

@@ -12,7 +12,7 @@ public static class PlacementRecords
     public const int MaxSlots = 100;
 
     /// <summary>The table may have this many more rows than there are services.</summary>
-    public const int MaxRemoved = 1000;
+    public const int MaxRowsOfRemovedServices = 1000;
 
     /// <summary>A row's age decides when it is deleted, so a task that stops refreshes a row older than this.</summary>
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
@@ -61,7 +61,7 @@ public static class PlacementRecords
         StateSnapshot state, IReadOnlyCollection<PlacementRecord> rows, DateTimeOffset now)
     {
         state = state.Unscoped;
-        var excess = state.Placements.Count - state.Services.Count - MaxRemoved;
+        var excess = state.Placements.Count - state.Services.Count - MaxRowsOfRemovedServices;
         foreach (var row in rows)
             if (state.Placements.GetValueOrDefault(row.Key) is not { } stored)
             {

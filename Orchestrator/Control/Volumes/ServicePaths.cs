@@ -12,7 +12,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
 
     public ImmutableArray<ProjectPath> Paths { get; } = [.. paths];
 
-    public ImmutableArray<string> Volumes { get; } =
+    public ImmutableArray<string> LocalVolumeNames { get; } =
     [
         .. VolumeMounts.Of(spec, new(""), slot: 1).Where(mount => VolumeMounts.IsLocal(mount.Mount))
             .Select(mount => mount.Name),
@@ -70,7 +70,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 
     private bool MustShareNodeWith(ServicePaths other) => other.Paths.Any(Overlaps)
-        || Volumes.Intersect(other.Volumes).Any() || DependsOn(other) || other.DependsOn(this);
+        || LocalVolumeNames.Intersect(other.LocalVolumeNames).Any() || DependsOn(other) || other.DependsOn(this);
 
     private bool DependsOn(ServicePaths other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
 }

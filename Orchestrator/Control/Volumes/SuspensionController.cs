@@ -35,7 +35,7 @@ public sealed class SuspensionController : IController
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         var suspended = context.State.TasksOn(new NodeId(key)).Values
-            .Where(task => task.Suspension is not null && Suspensions.IsStaying(task)).ToArray();
+            .Where(task => task.Suspension is not null && Suspensions.KeepsSlot(task)).ToArray();
         var changes = suspended.Select(task => RenewOrResume(context.State, task, context.Now)).OfType<ServiceTask>()
             .Select(Change.Update).ToImmutableArray();
         return new ControllerDecision(
@@ -53,15 +53,15 @@ public sealed class SuspensionController : IController
             return StopPermit.Unconditional(state, StopCause.VolumeSwitch, now).Evict(task, suspension.Reason);
         var holds = copies.Select(copy => copy.Hold).OfType<VolumeHold>().Where(hold => hold.StopsTasks).ToArray();
         if (holds.Length > 0)
-            return Renewed(task, holds.Min(hold => hold.MaxDowntime), now);
+            return WithRenewedLease(task, holds.Min(hold => hold.MaxDowntime), now);
         // Wait until the node has begun the suspension. Until then, the task looks ready although it may be stopping.
         if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
             return null;
-        return StopPermit.Resumed(task, now);
+        return StopPermit.Resume(task, now);
     }
 
     /// <returns>the task with a longer lease; null if no renewal is due, or the downtime limit allows none</returns>
-    private static ServiceTask? Renewed(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
+    private static ServiceTask? WithRenewedLease(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
     {
         var suspension = task.Suspension!;
         var limit = now - suspension.At + Suspensions.Lease; // a limit counts from the start of the suspension

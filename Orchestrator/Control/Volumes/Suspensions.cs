@@ -18,17 +18,17 @@ public static class Suspensions
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
 
     /// <summary>Suspends the tasks that mount the copies. Evicts unstarted ones, and those on pre-0.4 nodes.</summary>
-    public static ImmutableArray<Change> StopUsers(
+    public static ImmutableArray<Change> StopMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
         foreach (var copy in copies.Select(copy => copy with { Hold = hold }))
-            foreach (var user in ActiveUsersOf(state, copy))
+            foreach (var mountingTask in ActiveTasksMounting(state, copy))
             {
-                if (!CanSuspend(state, user))
-                    stopped.TryAdd(user.Key, permit.Evict(user, VolumeHolds.ReasonOf(copy)!));
+                if (!CanSuspend(state, mountingTask))
+                    stopped.TryAdd(mountingTask.Key, permit.Evict(mountingTask, VolumeHolds.ReasonOf(copy)!));
                 else
-                    foreach (var task in WithSharers(state, user))
+                    foreach (var task in WithDependents(state, mountingTask))
                         stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
             }
         return [.. stopped.Values.Select(Change.Update)];
@@ -39,13 +39,13 @@ public static class Suspensions
     /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
-    public static ImmutableArray<Change> EvictUsers(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    public static ImmutableArray<Change> EvictMountingTasks(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         var evicted =
             from copy in copies
             where copy.Hold is { StopsTasks: true }
-            from task in ActiveUsersOf(state, copy).Where(IsStaying)
+            from task in ActiveTasksMounting(state, copy).Where(KeepsSlot)
             select permit.Evict(task, VolumeHolds.ReasonOf(copy)!);
         return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
     }
@@ -57,7 +57,7 @@ public static class Suspensions
     public static bool HasResumed(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Resumed;
 
     /// <summary>The task has not ended, and is not about to be replaced.</summary>
-    public static bool IsStaying(ServiceTask task) =>
+    public static bool KeepsSlot(ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
         && !task.Status.State.IsTerminal();
 
@@ -71,16 +71,16 @@ public static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    private static IEnumerable<ServiceTask> ActiveUsersOf(StateSnapshot state, Volume copy) => // Run: 0 excludes jobs
+    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // Run: 0 excludes jobs
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
     /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>
-    private static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, ServiceTask task) =>
-        state.SharersOf(task.Id).Values.Where(sharer => CanSuspend(state, sharer))
-            .SelectMany(sharer => WithSharers(state, sharer)).Prepend(task);
+    private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>
+        state.SharersOf(task.Id).Values.Where(dependent => CanSuspend(state, dependent))
+            .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);
 
     private static bool CanSuspend(StateSnapshot state, ServiceTask task) =>
-        state.Format >= Formats.DataSafety && task.Desired == TaskState.Running && IsStaying(task) && HasStarted(task)
+        state.Format >= Formats.DataSafety && task.Desired == TaskState.Running && KeepsSlot(task) && HasStarted(task)
         && state.Node(task.NodeId!.Value) is { IsDown: false } node && AreSupportedBy(node);
 
     /// <summary>The main container has run, so a pod's init containers are done.</summary>

@@ -36,7 +36,7 @@ internal static class Tombstones
     }
 
     /// <returns>the volume's latest tombstone that is newer than the copy; null if there is none</returns>
-    public static Volume? Covering(VolumeDraft draft, Volume copy) => draft.CopiesOf(copy.Name)
+    public static Volume? NewerThan(VolumeDraft draft, Volume copy) => draft.CopiesOf(copy.Name)
         .Where(row => row.IsTombstone && row.Generation > copy.Generation).MaxBy(row => row.Generation);
 
     /// <summary>Call it after <see cref="VolumeRecovery"/> has recorded all that the node reports.</summary>

@@ -14,14 +14,14 @@ internal static class VolumeDrains
     /// <remarks>Otherwise a backup or a failed move would leave the task stopped.</remarks>
     public static bool MayPlaceOn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
-            || (node.Spec.Availability != Availability.Drain && ReplacesTaskStoppedForVolume(state, node, task)));
+            || (node.Spec.Availability != Availability.Drain && ReplacesTaskEvictedForVolume(state, node, task)));
 
     /// <summary>The task uses the network or volumes of another task that stays.</summary>
     private static bool SharesWithKeptTask(StateSnapshot state, Node node, ServiceTask task) =>
         (task.Grant?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner
             && KeepsTask(state, node, owner));
 
-    private static bool ReplacesTaskStoppedForVolume(StateSnapshot state, Node node, ServiceTask task) =>
+    private static bool ReplacesTaskEvictedForVolume(StateSnapshot state, Node node, ServiceTask task) =>
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
         && VolumeHolds.EvictedByHold(old);
 

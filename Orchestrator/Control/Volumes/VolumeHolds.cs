@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <param name="Changes">to be committed together with the changes in the <see cref="VolumeDraft"/></param>
 /// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed</param>
-internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting);
+internal sealed record HoldStopResult(ImmutableArray<Change> Changes, string? Waiting);
 
 /// <summary>
 /// Locks volumes for a backup, restore or move. A hold is such a lock on a copy: one node's instance of a named volume,
@@ -56,7 +56,7 @@ public static class VolumeHolds
 
     /// <summary>Holds the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
-    internal static HoldStop Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
+    internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
         StopCause cause, DateTimeOffset now)
     {
         var gate = new AvailabilityGate(state, now);
@@ -66,7 +66,7 @@ public static class VolumeHolds
         var stopping = hold with { StopsTasks = true };
         foreach (var copy in copies)
             draft.Put(copy with { Hold = stopping });
-        return new([.. gate.Conditions(), .. Suspensions.StopUsers(state, copies, stopping, permit, now)], null);
+        return new([.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>

@@ -18,7 +18,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     private VolumeUsers Users => field ??= new(state);
 
     /// <summary>The services that mount each volume name, with templates expanded for each slot.</summary>
-    private ILookup<string, Service> ByName => field ??= (
+    private ILookup<string, Service> ServicesByVolume => field ??= (
         from use in specs
         where use.Spec.Template.HasMounts()
         from slot in use.Spec.Template.AllMounts().Any(VolumeMounts.IsPerSlot) ? SlotsOf(use.Service) : [1]
@@ -37,7 +37,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
 
     /// <summary>The services whose tasks would start on this copy.</summary>
     public IEnumerable<Service> ServicesOf(Volume copy) =>
-        copy.IsActive ? ByName[copy.Name].Where(service => copy.IsBound || NeedsPerNodeCopy(service, copy)) : [];
+        copy.IsActive ? ServicesByVolume[copy.Name].Where(service => copy.IsBound || NeedsPerNodeCopy(service, copy)) : [];
 
     /// <returns>why the copy must not be deleted; null if it may be</returns>
     public string? RefusalFor(Volume copy)
@@ -45,7 +45,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         if (VolumeHolds.ReasonOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
         if (copy is { IsStale: true, IsIncomplete: false }) // an incomplete copy has no usable data
-            return RefusalForInactive(copy.Name, isUntracked: false);
+            return RefusalForInactive(copy.Name, mayBeNewerThanState: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
         return user is null ? null : $"volume {copy.DisplayName} is in use by {user}: remove the service first; or, to "
@@ -68,21 +68,21 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         var reported = node.Description.Volumes?.Find(engineName);
         var name = row?.Name ?? reported?.CopyOf ?? engineName;
         var isManaged = reported is { Id.Length: > 0 } or { Identity: not null };
-        var isUntracked = row is null ? isManaged : VolumeReference.To(row).HasBecomeCurrent(reported);
+        var mayBeNewerThanState = row is null ? isManaged : VolumeReference.To(row).HasBecomeCurrent(reported);
         if (CopiesOf(name).Any())
-            return RefusalForInactive(name, isUntracked);
-        return ByName[name].Concat(ByNameOn(node)[name]).FirstOrDefault() is { } service
+            return RefusalForInactive(name, mayBeNewerThanState);
+        return ServicesByVolume[name].Concat(ServicesByVolumeOn(node)[name]).FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: "
                 + "remove the service first"
             : null;
     }
 
     /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
-    /// <param name="isUntracked">the copy may be newer than the state knows, as after a cluster restore</param>
-    private string? RefusalForInactive(string name, bool isUntracked)
+    /// <param name="mayBeNewerThanState">the copy may be newer than the state knows, as after a cluster restore</param>
+    private string? RefusalForInactive(string name, bool mayBeNewerThanState)
     {
-        var mayBeNewest = isUntracked || CopiesOf(name).Any(copy => copy.IsActive && IsUnavailable(copy));
-        return mayBeNewest && ByName[name].FirstOrDefault() is { } service
+        var mayBeNewest = mayBeNewerThanState || CopiesOf(name).Any(copy => copy.IsActive && IsUnavailable(copy));
+        return mayBeNewest && ServicesByVolume[name].FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}, and this copy may "
                 + "have its newest available data: see swarmnet doctor"
             : null;
@@ -114,8 +114,8 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
                 && task.Desired <= TaskState.Complete));
     }
 
-    /// <summary>Like <see cref="ByName"/>, for names that depend on the node. The state has no rows for them.</summary>
-    private ILookup<string, Service> ByNameOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
+    /// <summary>Like <see cref="ServicesByVolume"/>, for names that depend on the node. The state has no rows for them.</summary>
+    private ILookup<string, Service> ServicesByVolumeOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
         from use in specs
         from mount in SpecReferences.VolumesOf(use.Spec)
         where !VolumeMounts.IsNamed(mount)

@@ -18,7 +18,7 @@ public static class VolumeProgress
         var neverCreated = new HashSet<TaskId>();
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
-                Update(state, draft, task, mount, neverCreated);
+                ApplyStatus(state, draft, task, mount, neverCreated);
         // A backup, restore or move stops the tasks and locks the copy (Hold). A task that resumes breaks the lock.
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
             if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
@@ -27,7 +27,7 @@ public static class VolumeProgress
     }
 
     /// <param name="neverCreated">collects the tasks that have ended without creating their volume</param>
-    private static void Update(
+    private static void ApplyStatus(
         StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount, HashSet<TaskId> neverCreated)
     {
         var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;

@@ -13,11 +13,11 @@ namespace Orchestrator.Control.Volumes;
 /// </summary>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
-    private readonly VolumeDraft _draft = new(state, now);
+    private readonly VolumeDraft _table = new(state, now);
     private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal);
 
     public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
-        && inventory.Volumes.Any(found => found.Identity is not null);
+        && inventory.Volumes.Any(volume => volume.Identity is not null);
 
     public static bool HasReportedVolumes(Node? node) =>
         node is { IsDown: false, Description.Volumes: { IsFromBackup: false, Volumes.IsEmpty: false } };
@@ -26,18 +26,18 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     {
         // Current copies come first, because a stale one becomes active if its name has no other complete row yet.
         var reported = node.Description.Volumes!.Volumes
-            .Where(found => found is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
-            .OrderBy(found => found.Identity!.IsStale).ThenByDescending(found => found.Identity!.Generation);
-        foreach (var found in reported)
+            .Where(volume => volume is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
+            .OrderBy(volume => volume.Identity!.IsStale).ThenByDescending(volume => volume.Identity!.Generation);
+        foreach (var volume in reported)
         {
-            var copy = ReportedCopy(node, found, found.Identity!);
-            if (MayBeFromTestRestore(found.Identity!))
+            var copy = ReportedCopy(node, volume, volume.Identity!);
+            if (MayBeFromTestRestore(volume.Identity!))
                 copy = copy with { IsStale = true, Slots = [] };
-            else if (found.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
+            else if (volume.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
                 RecordSuccessor(successor.ToIdentity(copy.Name));
             Record(copy);
         }
-        return [.. _draft.Changes, .. _evictions.Values];
+        return [.. _table.Changes, .. _evictions.Values];
     }
 
     /// <summary>
@@ -54,30 +54,30 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private bool HasNamespace(string name) => EngineNames.NamespaceOf(name) is not { Length: > 0 } ns
         || state.All(StoredKinds.Namespaces).ContainsKey(ns);
 
-    private Volume ReportedCopy(Node host, EngineVolume found, VolumeIdentity identity) =>
-        _draft.New(identity.Name, host, "") with
+    private Volume ReportedCopy(Node host, EngineVolume volume, VolumeIdentity identity) =>
+        _table.New(identity.Name, host, "") with
         {
-            Id = identity.Id, EngineName = found.Name, Origin = identity.Origin, Slots = identity.Slots,
+            Id = identity.Id, EngineName = volume.Name, Origin = identity.Origin, Slots = identity.Slots,
             StoredGeneration = identity.Generation, IsStale = identity.IsStale, IsPerNode = identity.IsPerNode,
-            IsIncomplete = identity.IsIncomplete, IsCreated = true, IsLabelled = found.Id == identity.Id,
+            IsIncomplete = identity.IsIncomplete, IsCreated = true, IsLabelled = volume.Id == identity.Id,
         };
 
     private bool IsBeingRemoved(Volume copy) =>
-        _draft.CopiesOf(copy.Name).Any(row => row.Key == copy.Key && row.Removal.Length > 0);
+        _table.CopiesOf(copy.Name).Any(row => row.Key == copy.Key && row.Removal.Length > 0);
 
     /// <summary>Covers a move or restore whose target node had not stored the switch when the state was lost.</summary>
     private void RecordSuccessor(VolumeIdentity successor)
     {
         foreach (var host in state.Nodes.Values.Where(HasReportedVolumes))
-            foreach (var found in host.Description.Volumes!.Volumes)
-                if (found.IsLocal && found.Id == successor.Id
-                    && (found.Identity?.Generation ?? 0) < successor.Generation)
-                    Record(ReportedCopy(host, found, successor));
+            foreach (var volume in host.Description.Volumes!.Volumes)
+                if (volume.IsLocal && volume.Id == successor.Id
+                    && (volume.Identity?.Generation ?? 0) < successor.Generation)
+                    Record(ReportedCopy(host, volume, successor));
     }
 
     private void Record(Volume copy)
     {
-        if (Tombstones.Covering(_draft, copy) is { } tombstone)
+        if (Tombstones.NewerThan(_table, copy) is { } tombstone)
             RecordRemoved(copy, tombstone);
         else if (copy.IsStale)
             RecordStale(copy);
@@ -88,12 +88,12 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// <summary>The volume was deleted while the copy was unknown, so its node is told to delete it too.</summary>
     private void RecordRemoved(Volume copy, Volume tombstone)
     {
-        var existing = _draft.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
+        var existing = _table.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
         if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
         if (existing is { Removal.Length: > 0 } && existing.Generation >= copy.Generation)
             return; // already requested; the node would reject a removal older than the copy, so that one is replaced
-        _draft.PutKeepingGeneration(copy with
+        _table.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
         });
@@ -105,31 +105,31 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// </summary>
     private void RecordStale(Volume copy)
     {
-        var known = _draft.CopiesOf(copy.Name);
-        if (known.Any(row => IsSame(row, copy)))
+        var known = _table.CopiesOf(copy.Name);
+        if (known.Any(row => IsSameCopy(row, copy)))
             return;
         if (!copy.IsIncomplete && known.All(row => row.IsIncomplete))
-            _draft.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 }); // any successor wins
+            _table.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 }); // any successor wins
         else
-            _draft.PutKeepingGeneration(copy);
+            _table.PutKeepingGeneration(copy);
     }
 
     /// <summary>Activates the copy in place of the rows that conflict with it, unless the table is newer.</summary>
     private void RecordCurrent(Volume copy)
     {
-        var peers = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
-        var isTableNewer = peers.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
-        var hasActiveRow = Array.Exists(peers, row => row.IsActive);
+        var conflicting = _table.CopiesOf(copy.Name).Where(row => IsSameCopy(row, copy) || Competes(row, copy)).ToArray();
+        var isTableNewer = conflicting.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
+        var hasActiveRow = Array.Exists(conflicting, row => row.IsActive);
         if (isTableNewer || (!hasActiveRow && WasResetAfter(copy)))
             return;
-        var existing = Array.Find(peers, row => row.Key == copy.Key);
-        var inherited = peers.SelectMany(row => Supersede(row, copy)).ToArray();
-        _draft.PutKeepingGeneration(copy with
+        var existing = Array.Find(conflicting, row => row.Key == copy.Key);
+        var inheritedSlots = conflicting.SelectMany(row => Supersede(row, copy)).ToArray();
+        _table.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta,
             Hold = existing?.Hold,
-            Slots = [.. copy.Slots.Union(inherited)],
-            Warning = peers.Length == 0 ? "" : $"volume {copy.DisplayName} now uses Docker volume {copy.EngineName} on "
+            Slots = [.. copy.Slots.Union(inheritedSlots)],
+            Warning = conflicting.Length == 0 ? "" : $"volume {copy.DisplayName} now uses Docker volume {copy.EngineName} on "
                 + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
     }
@@ -142,7 +142,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// Whether <c>volume reset</c> made a row stale after the copy became current. Rows that were recorded as stale do
     /// not count: the source of a failover becomes stale after its successor became current.
     /// </summary>
-    private bool WasResetAfter(Volume copy) => copy.IsBound && _draft.CopiesOf(copy.Name).Any(row =>
+    private bool WasResetAfter(Volume copy) => copy.IsBound && _table.CopiesOf(copy.Name).Any(row =>
         row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
         && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale while in the table
 
@@ -155,15 +155,15 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.Lineage != copy.Lineage)
         {
             Evict(users.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
-            _draft.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });
+            _table.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });
             return [];
         }
         if (row.Key != copy.Key || row.Id != copy.Id) // with the same key and id, the tasks already use this data
             Evict(users, copy);
-        if (!IsSame(row, copy))
-            _draft.PutKeepingGeneration(row with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
+        if (!IsSameCopy(row, copy))
+            _table.PutKeepingGeneration(row with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
         else if (row.Key != copy.Key)
-            _draft.Delete(row); // the host has a new node id
+            _table.Delete(row); // the host has a new node id
         return row.Slots;
     }
 
@@ -175,7 +175,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
                 task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));
     }
 
-    private static bool IsSame(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
+    private static bool IsSameCopy(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
 
     /// <summary>At most one of the two can be current.</summary>
     private static bool Competes(Volume row, Volume copy) =>

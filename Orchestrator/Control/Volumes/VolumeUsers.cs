@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Finds the tasks that use each volume. Use is derived from the tasks, so it is never stale.</summary>
 public sealed class VolumeUsers(StateSnapshot state)
 {
-    private ILookup<(string Name, NodeId? Node), ServiceTask> Tasks => field ??= (
+    private ILookup<(string Name, NodeId? Node), ServiceTask> TasksByVolumeAndNode => field ??= (
         from service in state.Services.Values
         where state.RevisionsOf(service.Id).Any(revision => revision.Spec.Template.HasMounts())
         from task in state.TasksOf(service.Id).Values.Concat(NextRunOf(service))
@@ -16,7 +16,7 @@ public sealed class VolumeUsers(StateSnapshot state)
 
     /// <summary>The tasks that mount the volume on its node, and the unscheduled ones that will.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
-        ? Tasks[(volume.Name, volume.NodeId)].Concat(Tasks[(volume.Name, null)].Where(task => WillUse(task, volume)))
+        ? TasksByVolumeAndNode[(volume.Name, volume.NodeId)].Concat(TasksByVolumeAndNode[(volume.Name, null)].Where(task => WillUse(task, volume)))
         : [];
 
     /// <summary>The node's volume list, if not truncated, lacks a volume that it had or shows a replacement.</summary>

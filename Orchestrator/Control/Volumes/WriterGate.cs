@@ -14,7 +14,7 @@ public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
     private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot;
-    private readonly ILookup<string, ServiceTask> _removedBySource;
+    private readonly ILookup<string, ServiceTask> _outsideWriters;
     private readonly HashSet<string> _sourcesInUse;
 
     /// <param name="tasks">all tasks of one service</param>
@@ -23,17 +23,17 @@ public sealed class WriterGate
         _state = state;
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray(); // not being shut down
-        _removedBySource = OutsideWriters(state, tasks, active)
+        _outsideWriters = OutsideWriters(state, tasks, active)
             .SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
-        _sourcesInUse = _removedBySource.Count == 0 ? []
+        _sourcesInUse = _outsideWriters.Count == 0 ? []
             : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
     }
 
     /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it</param>
     public bool Blocks(ServiceTask task, ServiceTask? awaited = null)
     {
-        if (!_liveBySlot.Contains(task.SlotKey) && _removedBySource.Count == 0)
+        if (!_liveBySlot.Contains(task.SlotKey) && _outsideWriters.Count == 0)
             return false;
         // The task's node and sources are known only once it is Ready (prepared, but not started) on a live node.
         // Until then, a predecessor's lost node may also return.
@@ -57,7 +57,7 @@ public sealed class WriterGate
 
     private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task) =>
         from source in SourcesOf(task)
-        from writers in _removedBySource
+        from writers in _outsideWriters
         where MountSources.Overlap(source, writers.Key)
         from old in writers
         where Conflicts(task, old, isShared: _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Images;
 /// <param name="Config">the digest of a single image's config blob, which has its platform; empty for a list</param>
 internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatform> Platforms, string Config)
 {
-    public static readonly ImmutableArray<string> Types =
+    public static readonly ImmutableArray<string> ManifestMediaTypes =
     [
         "application/vnd.docker.distribution.manifest.v2+json",
         "application/vnd.docker.distribution.manifest.list.v2+json",
@@ -24,7 +24,7 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     {
         using var document = JsonDocument.Parse(json);
         var root = Object(document.RootElement);
-        var type = Types.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
+        var type = ManifestMediaTypes.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
             return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsKnown).Distinct()], "")
             {

@@ -65,7 +65,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// <param name="blobs">null for Docker's format; for OCI, the omitted layers. Received ones are appended.</param>
     /// <param name="reserve">called with the length of each layer before it is written</param>
     public async Task WriteArchiveAsync(
-        Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action progressed,
+        Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action onChunkWritten,
         CancellationToken ct)
     {
         using var blobHash = blobs is null ? null : IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -89,7 +89,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
                 if (diffHash is not null)
                     await diffHash.AppendAsync(chunk, ct);
                 await output.WriteAsync(chunk, ct);
-                progressed();
+                onChunkWritten();
             }
             await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct); // pads to a whole tar block
             blobs?.Add(new LayerBlob(

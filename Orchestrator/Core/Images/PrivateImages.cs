@@ -32,7 +32,7 @@ public static class PrivateImages
 
     /// <summary>A private image may reuse layers of its namespace and of shared images; a shared one, any.</summary>
     /// <param name="names">those of the image whose layers would be reused; <c>&lt;none&gt;</c> does not count</param>
-    public static bool MayReuse(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
+    public static bool MayReuseLayers(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
         || names.Any(name => !name.StartsWith('<') && (OwnerOf(name) ?? owner) == owner);
 
     /// <summary>The canonical form of an image's name, without tag and digest.</summary>

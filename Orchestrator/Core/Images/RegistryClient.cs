@@ -12,7 +12,7 @@ public sealed class RegistryClient(
     Func<HttpMessageHandler> createHandler, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
 {
-    private const int MaxResolved = 256;
+    private const int MaxCacheEntries = 256;
     private const int MaxCachedChars = 8 * 1024; // a longer list of platforms is not cached
 
     /// <summary>Covers all requests of one operation, because a CLI user is waiting.</summary>
@@ -23,7 +23,7 @@ public sealed class RegistryClient(
     private readonly Lazy<HttpMessageInvoker> _http = new(() => new HttpMessageInvoker(createHandler()));
 
     /// <summary>The manifests that <see cref="FindAsync"/> has read, by <see cref="KeyOf"/>.</summary>
-    private readonly ConcurrentDictionary<string, Resolved> _resolved = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, CacheEntry> _cache = new(StringComparer.Ordinal);
 
     public RegistryClient(InsecureRegistries insecure, TimeProvider time)
         : this(() => CreateHandler(insecure), insecure, time)
@@ -33,14 +33,14 @@ public sealed class RegistryClient(
     /// <param name="credentials">null for anonymous access</param>
     /// <exception cref="RegistryException">no response, access denied, or no such image</exception>
     public Task<RegistryImage> FindAsync(ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
-        GuardAsync(image.Registry, async token =>
+        WithTimeoutAndErrorsAsync(image.Registry, async token =>
         {
             var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             // Docker Hub's rate limit counts each GET of a manifest, but no HEAD. The HEAD also proves access.
             var head = await client.HeadAsync($"{image.Path}/manifests/{image.Reference}", token);
             if (head is null || (image.Digest.Length > 0 && image.Digest != head.Digest))
                 return await DownloadAsync(client, image, token);
-            if (_resolved.GetValueOrDefault(KeyOf(image, head.Digest))?.Image is { } known)
+            if (_cache.GetValueOrDefault(KeyOf(image, head.Digest))?.Image is { } known)
                 return known;
             try
             {
@@ -59,14 +59,14 @@ public sealed class RegistryClient(
     /// <exception cref="RegistryException">the registry does not respond, or refuses</exception>
     public Task<ImmutableArray<string>> FindVolumesAsync(
         ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
-        GuardAsync(image.Registry, async token =>
+        WithTimeoutAndErrorsAsync(image.Registry, async token =>
         {
-            if (_resolved.GetValueOrDefault(KeyOf(image, image.Digest))?.Manifest is not { } manifest)
+            if (_cache.GetValueOrDefault(KeyOf(image, image.Digest))?.Manifest is not { } manifest)
                 return [];
             var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             if (manifest.FirstImage is { Length: > 0 } digest)
             {
-                var response = await client.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, token);
+                var response = await client.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.ManifestMediaTypes, token);
                 manifest = ImageManifest.Read(response.Body, response.Type);
             }
             if (manifest.Config.Length == 0)
@@ -77,7 +77,7 @@ public sealed class RegistryClient(
 
     /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
     public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
-        GuardAsync(registry, async token =>
+        WithTimeoutAndErrorsAsync(registry, async token =>
         {
             var client = new RegistrySession(_http.Value, insecure, registry, credentials);
             return await client.GetAsync("", [], token);
@@ -91,7 +91,7 @@ public sealed class RegistryClient(
 
     private async Task<RegistryImage> DownloadAsync(RegistrySession client, ImageName image, CancellationToken ct)
     {
-        var response = await client.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.Types, ct);
+        var response = await client.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.ManifestMediaTypes, ct);
         var manifest = ImageManifest.Read(response.Body, response.Type);
         var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(response.Body, "sha256");
         if (DigestOf(response.Body, digest[..digest.IndexOf(':')]) != digest)
@@ -102,15 +102,15 @@ public sealed class RegistryClient(
             var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], ct);
             platforms = ImageManifest.ReadConfig(config.Body);
         }
-        if (_resolved.Count >= MaxResolved)
-            _resolved.Clear();
+        if (_cache.Count >= MaxCacheEntries)
+            _cache.Clear();
         var found = new RegistryImage(manifest.MediaType, digest, response.Body.Length) { Platforms = platforms };
         var isSmall = platforms.Sum(platform => platform.ToString().Length) <= MaxCachedChars;
-        _resolved[KeyOf(image, digest)] = new(manifest with { Platforms = [] }, isSmall ? found : null);
+        _cache[KeyOf(image, digest)] = new(manifest with { Platforms = [] }, isSmall ? found : null);
         return found;
     }
 
-    private async Task<T> GuardAsync<T>(string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
+    private async Task<T> WithTimeoutAndErrorsAsync<T>(string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(TotalTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
@@ -154,5 +154,5 @@ public sealed class RegistryClient(
         },
     };
 
-    private sealed record Resolved(ImageManifest Manifest, RegistryImage? Image);
+    private sealed record CacheEntry(ImageManifest Manifest, RegistryImage? Image);
 }

@@ -34,7 +34,7 @@ internal sealed class RegistrySession(
 
     /// <returns>the manifest's descriptor; null if a GET is needed to get it, or to get the error message</returns>
     public Task<RegistryImage?> HeadAsync(string path, CancellationToken ct) =>
-        RequestAsync(HttpMethod.Head, path, ImageManifest.Types, async response =>
+        RequestAsync(HttpMethod.Head, path, ImageManifest.ManifestMediaTypes, async response =>
         {
             if (response.StatusCode == HttpStatusCode.Unauthorized)
                 throw await RefusalAsync(response, ct);

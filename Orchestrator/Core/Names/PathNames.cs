@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Names;
 /// <c>./../y</c>), identically in every checkout. Changing the encoding would orphan existing data. Pure.</summary>
 public static class PathNames
 {
-    public const string Project = "./.";
+    public const string ProjectRoot = "./.";
 
     /// <summary>The maximum length of a secret's name.</summary>
     private const int MaxLength = 64;
@@ -15,40 +15,40 @@ public static class PathNames
     private const int HashDigits = 10;
 
     /// <summary>The volume for a folder, or the secret with a path's files: <c>shop_path.data.db</c>.</summary>
-    public static string ObjectOf(string stack, string name) => Encode($"{stack}_path.", name);
+    public static string VolumeOrSecretOf(string stack, string name) => Encode($"{stack}_path.", name);
 
     public static string FileVolumeOf(string stack, string name) => Encode($"{stack}_file.", name);
 
     /// <summary>The secret of a read-only folder that has never had files.</summary>
     public static string EmptyFolderOf(string stack, string name) => Encode($"{stack}_empty.", name);
 
-    /// <returns>the path of <see cref="ObjectOf"/>; null for other objects, and for names with a hash</returns>
+    /// <returns>the path of <see cref="VolumeOrSecretOf"/>; null for other objects, and for names with a hash</returns>
     public static string? Decode(string stack, string volume)
     {
         var name = "./" + volume[(volume.IndexOf('.', StringComparison.Ordinal) + 1)..].Replace('.', '/');
-        return ObjectOf(stack, name) == volume ? name : null;
+        return VolumeOrSecretOf(stack, name) == volume ? name : null;
     }
 
     /// <returns>empty for the same path; null if the inner path is not inside the outer one</returns>
-    public static string? Within(string outer, string inner)
+    public static string? RelativePath(string outer, string inner)
     {
         if (outer == inner)
             return "";
-        var prefix = outer == Project ? "./" : outer.TrimEnd('/') + "/";
+        var prefix = outer == ProjectRoot ? "./" : outer.TrimEnd('/') + "/";
         if (!inner.StartsWith(prefix, StringComparison.Ordinal))
             return null;
         return inner[prefix.Length..].Split('/')[0] == ".." ? null : inner[prefix.Length..];
     }
 
-    public static bool Overlap(string one, string other) => (Within(one, other) ?? Within(other, one)) is not null;
+    public static bool Overlap(string one, string other) => (RelativePath(one, other) ?? RelativePath(other, one)) is not null;
 
-    public static int DepthOf(string name) => name == Project ? 0 : name.Count('/');
+    public static int DepthOf(string name) => name == ProjectRoot ? 0 : name.Count('/');
 
     /// <summary>The path and the folders above it.</summary>
     public static IEnumerable<string> WithParents(string name)
     {
         for (var end = name.Length; end > 0; end = name.LastIndexOf('/', end - 1))
-            yield return name[..end] == "." ? Project : name[..end];
+            yield return name[..end] == "." ? ProjectRoot : name[..end];
     }
 
     /// <summary>Replaces slashes with dots if that is reversible and fits. Otherwise the name ends in a hash.</summary>

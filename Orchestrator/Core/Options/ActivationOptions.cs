@@ -15,7 +15,7 @@ public static class ActivationOptions
         Help = "Time without requests after which a service with --autoscale min=0 is scaled to zero",
         RequiredFormat = Formats.Usage,
         RequiredNetworkAbility = AgentAbilities.Activation,
-        Conflict = spec => Unused(Idle!, spec),
+        Conflict = spec => RequireMinZero(Idle!, spec),
     };
 
     public static readonly ServiceOption<TimeSpan> HoldTimeout = new(
@@ -26,7 +26,7 @@ public static class ActivationOptions
         Help = "Time that a request waits for a task of a service with --autoscale min=0",
         RequiredFormat = Formats.Usage,
         RequiredNetworkAbility = AgentAbilities.Activation,
-        Conflict = spec => Unused(HoldTimeout!, spec),
+        Conflict = spec => RequireMinZero(HoldTimeout!, spec),
     };
 
     public static readonly ServiceOption<int> HoldLimit = new("swarmnet.autoscale.hold-limit", Count(1, 5000), "1000")
@@ -35,7 +35,7 @@ public static class ActivationOptions
         Help = "Requests that may wait for a task of a service with --autoscale min=0, per node",
         RequiredFormat = Formats.Usage,
         RequiredNetworkAbility = AgentAbilities.Activation,
-        Conflict = spec => Unused(HoldLimit!, spec),
+        Conflict = spec => RequireMinZero(HoldLimit!, spec),
     };
 
     public static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
@@ -50,7 +50,7 @@ public static class ActivationOptions
 
     /// <param name="isInterrupted">a task is being replaced or suspended, so requests wait for it too</param>
     /// <returns>null if requests for the service are not held</returns>
-    public static HoldPolicy? HoldOf(ServiceSpec spec, bool isInterrupted) => isInterrupted || ScalesToZero(spec)
+    public static HoldPolicy? HoldPolicyOf(ServiceSpec spec, bool isInterrupted) => isInterrupted || ScalesToZero(spec)
         ? new() { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec), IsInterrupted = isInterrupted }
         : null;
 
@@ -69,7 +69,7 @@ public static class ActivationOptions
         return null;
     }
 
-    private static string? Unused(ServiceOption option, ServiceSpec spec) => AutoscaleOptions.Of(spec) is { Min: 0 }
+    private static string? RequireMinZero(ServiceOption option, ServiceSpec spec) => AutoscaleOptions.Of(spec) is { Min: 0 }
         ? null
         : $"{option.Flag} (label {option.Label}) requires --autoscale with min=0: set it, or remove the option "
             + $"(--label-rm {option.Label})";

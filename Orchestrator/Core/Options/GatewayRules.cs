@@ -31,22 +31,22 @@ public static class GatewayRules
         if (!spec.Labels.Keys.Any(IsProxyOption))
             return null;
         var (hasDomain, hasPort) = (GatewayOptions.Domains.IsSet(spec), HttpOptions.Ports.IsSet(spec));
-        if (!hasDomain && Unused(spec, GatewayOptions.All, "--domain") is { } withoutDomain)
+        if (!hasDomain && MissingPrerequisite(spec, GatewayOptions.All, "--domain") is { } withoutDomain)
             return withoutDomain;
         if (!hasDomain && !hasPort)
-            return Unused(spec, HttpOptions.All, "--domain or --http-port");
-        return Unreachable(spec, hasDomain ? GatewayOptions.Domains : HttpOptions.Ports)
+            return MissingPrerequisite(spec, HttpOptions.All, "--domain or --http-port");
+        return ReachabilityProblem(spec, hasDomain ? GatewayOptions.Domains : HttpOptions.Ports)
             ?? (hasPort ? MeshProblem(spec, hasDomain) : null)
             ?? (hasDomain ? RouteProblem(spec) : null);
     }
 
-    private static string? Unused(ServiceSpec spec, ServiceOption[] options, string needed) =>
+    private static string? MissingPrerequisite(ServiceSpec spec, ServiceOption[] options, string needed) =>
         options.Where(option => option.IsSet(spec)).ToArray() is [var first, ..] set
             ? $"{first.Flag} (label {first.Label}) requires {needed}: add one, or remove the options that depend on it "
                 + $"({string.Join(' ', set.Select(option => $"--label-rm {option.Label}"))})"
             : null;
 
-    private static string? Unreachable(ServiceSpec spec, ServiceOption option)
+    private static string? ReachabilityProblem(ServiceSpec spec, ServiceOption option)
     {
         if (spec.Mode.IsJob)
             return $"{option.Flag} cannot be used with a job, whose tasks end: use mode replicated or global";

@@ -25,7 +25,7 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
             Empty = [],
             FlagKind = FlagKind.EditableList,
             AllowsCommas = true,
-            ItemKey = item => Split(item)?.Key ?? item,
+            ItemKey = item => ParseLine(item)?.Key ?? item,
             Normalize = text => ParseList(text, max).Expected is { } expected
                 ? throw new FormatException($"expected {expected}")
                 : text,
@@ -36,7 +36,7 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
         var lines = OptionTypes.SplitItems(text, allowsCommas: true);
         if (lines.Length > max)
             return new([], $"at most {max} items");
-        ImmutableArray<ScopedOption> items = [.. lines.Select(Split).OfType<ScopedOption>()];
+        ImmutableArray<ScopedOption> items = [.. lines.Select(ParseLine).OfType<ScopedOption>()];
         if (items.IsEmpty || items.Length < lines.Length)
             return new([], "'[HOST][/PATH] OPTION=VALUE' or '[HOST][/PATH] no-OPTION' on each line, with one of "
                 + $"the options {string.Join(", ", RouteOptions.PerRoute.Select(NameOf))}");
@@ -50,7 +50,7 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
     private static string NameOf(ServiceOption option) => option.Flag[FlagPrefix.Length..];
 
     /// <summary>Does not validate the value, which the removal of an item omits.</summary>
-    private static ScopedOption? Split(string line)
+    private static ScopedOption? ParseLine(string line)
     {
         if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scope, var setting])
             return null;

@@ -14,16 +14,16 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
     private readonly Lock _lock = new();
     private readonly List<PluginRunner> _locals = [];
 
-    private readonly Dictionary<string, Task> _stops = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task> _previousRunnerStops = new(StringComparer.Ordinal);
 
     private volatile RunnerSet _current = new([]);
     private ImmutableArray<PluginRecord> _assigned = [];
-    private ImmutableArray<PluginRecord>? _replicated;
+    private ImmutableArray<PluginRecord>? _fromRaftState;
     private int _localCount;
     private bool _isDisposed;
 
     /// <summary>The plugins that the cluster has enabled for this node.</summary>
-    public ImmutableArray<PluginReport> Supervised => [.. _current.Runners.Select(runner => runner.Report)];
+    public ImmutableArray<PluginReport> ClusterPlugins => [.. _current.Runners.Select(runner => runner.Report)];
 
     /// <summary>The plugins that this host's own settings require, such as for discovery.</summary>
     public ImmutableArray<PluginReport> Local
@@ -54,7 +54,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
     {
         lock (_lock)
         {
-            _replicated = plugins;
+            _fromRaftState = plugins;
             Reconcile();
         }
     }
@@ -62,12 +62,12 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
     /// <param name="name">empty for all plugins</param>
     public ImmutableArray<PluginReport> Inspect(string name)
     {
-        var supervised = Supervised;
-        var names = name.Length > 0 ? [name] : _directory.Names().Union(supervised.Select(report => report.Name));
+        var clusterPlugins = ClusterPlugins;
+        var names = name.Length > 0 ? [name] : _directory.Names().Union(clusterPlugins.Select(report => report.Name));
         return
         [
             .. from found in names.Select(_directory.Inspect)
-               let running = supervised.FirstOrDefault(report => report.Name == found.Name)
+               let running = clusterPlugins.FirstOrDefault(report => report.Name == found.Name)
                select running is null ? found : running with
                {
                    Manifest = found.Manifest ?? running.Manifest,
@@ -132,7 +132,7 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
         {
             _isDisposed = true;
             Reconcile();
-            stops = [.. _stops.Values, .. _locals.Select(StopAsync)];
+            stops = [.. _previousRunnerStops.Values, .. _locals.Select(StopAsync)];
             _locals.Clear();
         }
         // A runner may be stuck in a read of its files. Its process ends with the daemon in any case.
@@ -142,20 +142,20 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
 
     private void Reconcile()
     {
-        var (old, desired) = (_current, _isDisposed ? [] : _replicated ?? _assigned);
+        var (old, desired) = (_current, _isDisposed ? [] : _fromRaftState ?? _assigned);
         var outdated = old.Runners.RemoveAll(runner => desired.Any(
             plugin => plugin.Name == runner.Record.Name && plugin.Meta.Version == runner.Record.Meta.Version));
         if (outdated.IsEmpty && desired.Length == old.Runners.Length)
             return;
         foreach (var runner in outdated)
-            _stops[runner.Record.Name] = StopAsync(runner);
+            _previousRunnerStops[runner.Record.Name] = StopAsync(runner);
         _current = new RunnerSet(
         [
             .. desired.Select(plugin => old.Find(plugin.Name) is { } kept && !outdated.Contains(kept)
                 ? kept
                 : new PluginRunner(
                     plugin, options, time, log,
-                    new($"{plugin.Name}.sock", _stops.GetValueOrDefault(plugin.Name, Task.CompletedTask)))),
+                    new($"{plugin.Name}.sock", _previousRunnerStops.GetValueOrDefault(plugin.Name, Task.CompletedTask)))),
         ]);
         old.Replaced.TrySetResult();
     }

@@ -64,7 +64,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
                 throw new PluginUnavailableException(
                     Record.Name, status.Report.Error,
                     $"it is not running; an administrator can see why with \"swarmnet plugin inspect {Record.Name}\"");
-            await status.Replaced.Task.WaitAsync(linked.Token);
+            await status.Superseded.Task.WaitAsync(linked.Token);
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private async Task RunAsync(Launch launch, CancellationToken ct)
     {
         Activity.Current = null;
-        await launch.After.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await launch.PreviousStopped.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (!ct.IsCancellationRequested)
         {
             var delay = _options.ProbeInterval;
@@ -104,7 +104,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     /// <returns>the pause before the next attempt</returns>
     private async Task<TimeSpan> AttemptAsync(string socketName, CancellationToken ct)
     {
-        var found = Inspect();
+        var found = InspectFiles();
         var report = _status.Report with { Manifest = found.Manifest };
         if (found is not { Phase: PluginPhase.Installed, Manifest: { } manifest })
         {
@@ -135,7 +135,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         return delay;
     }
 
-    private PluginReport Inspect()
+    private PluginReport InspectFiles()
     {
         var found = _directory.Inspect(Record.Name);
         return found.Manifest is { } manifest && PluginSettings.Conflict(manifest, Record) is { } conflict
@@ -153,7 +153,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         using var process = new PluginProcess(
             [_directory.ProgramOf(manifest), .. manifest.Command[1..]], _directory.FolderOf(Record.Name), socket);
         var output = _output.CopyAsync(process.Output, redaction, reading.Token);
-        var watch = WatchAsync(manifest, fingerprint, connection, watching.Token);
+        var watch = InitializeAndProbeAsync(manifest, fingerprint, connection, watching.Token);
         var hasExited = await WaitForEndAsync(process, watch, watching, ct);
         Publish(PluginPhase.Starting, _status.Report.Error); // new calls wait for the next process
         await process.StopAsync(_options.StopGrace, _time);
@@ -181,11 +181,11 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     }
 
     /// <inheritdoc cref="RunProcessAsync"/>
-    private async Task<string?> WatchAsync(
+    private async Task<string?> InitializeAndProbeAsync(
         PluginManifest manifest, string fingerprint, PluginConnection connection, CancellationToken ct)
     {
         var body = StartRequestOf(manifest);
-        if (await CheckAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } startError)
+        if (await ErrorOfAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } startError)
             return $"it did not start: {startError}";
         var (session, started, failedProbes) = (new PluginSession(connection), _time.GetTimestamp(), 0);
         var lastFailure = _status.Report.Error is { Length: > 0 } error ? $"restarted because {error}" : "";
@@ -194,7 +194,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         while (true)
         {
             await Task.Delay(_options.ProbeInterval, _time, ct);
-            var problem = await CheckAsync(connection.ProbeAsync, _options.ProbeTimeout, ct);
+            var problem = await ErrorOfAsync(connection.ProbeAsync, _options.ProbeTimeout, ct);
             failedProbes = problem is null ? 0 : failedProbes + 1;
             if (failedProbes == PluginSession.MaxFailures)
                 return $"it failed {failedProbes} consecutive health probes: {problem}";
@@ -203,13 +203,13 @@ internal sealed partial class PluginRunner : IAsyncDisposable
             if (_time.GetElapsedTime(started) >= _options.StableAfter)
                 (_failures, lastFailure) = (0, ""); // resets the backoff
             // Incomplete or removed files do not restart the running process.
-            var replacement = _directory.FingerprintOf(manifest) == fingerprint ? null : Inspect();
-            if (replacement is { Phase: PluginPhase.Installed })
+            var changedFiles = _directory.FingerprintOf(manifest) == fingerprint ? null : InspectFiles();
+            if (changedFiles is { Phase: PluginPhase.Installed })
             {
                 Publish(PluginPhase.Starting, "");
                 return null;
             }
-            var warning = replacement is null ? lastFailure : CannotRestart(replacement.Error);
+            var warning = changedFiles is null ? lastFailure : CannotRestart(changedFiles.Error);
             if (problem is not null)
                 warning = $"the last health probe failed: {problem}";
             Publish(PluginPhase.Running, warning, session: session);
@@ -217,7 +217,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     }
 
     /// <returns>the error, or null after a successful response</returns>
-    private async Task<string?> CheckAsync(
+    private async Task<string?> ErrorOfAsync(
         Func<CancellationToken, Task<PluginResponse>> send, TimeSpan limit, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(limit, _time);
@@ -255,7 +255,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         var old = _status;
         var since = phase == old.Report.Phase ? old.Report.Since : _time.GetUtcNow();
         _status = new Status((report ?? old.Report) with { Phase = phase, Error = error, Since = since }, session);
-        old.Replaced.TrySetResult();
+        old.Superseded.TrySetResult();
     }
 
     [LoggerMessage(LogLevel.Information, "plugin {Plugin} {Version} is running")]
@@ -274,12 +274,12 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private static partial void LogInternalError(ILogger logger, string plugin, Exception exception);
 
     /// <param name="Socket">the name of the socket's file</param>
-    /// <param name="After">the stop of the previous runner, so that two processes of a plugin never overlap</param>
-    internal sealed record Launch(string Socket, Task After);
+    /// <param name="PreviousStopped">the stop of the previous runner, so that two processes of a plugin never overlap</param>
+    internal sealed record Launch(string Socket, Task PreviousStopped);
 
     /// <param name="Session">null unless the plugin is running</param>
     private sealed record Status(PluginReport Report, PluginSession? Session = null)
     {
-        public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        public TaskCompletionSource Superseded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

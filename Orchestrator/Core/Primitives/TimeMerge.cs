@@ -16,7 +16,7 @@ public sealed class TimeMerge<T>(
     private const int BufferSize = 16;
 
     private readonly PriorityQueue<Head, (DateTimeOffset Time, int Source)> _heads = new();
-    private readonly Channel<T> _late = Channel.CreateBounded<T>(BufferSize);
+    private readonly Channel<T> _unsorted = Channel.CreateBounded<T>(BufferSize);
     private readonly List<Task> _pumps = [];
 
     /// <summary>Call only once. An exception from any source ends the merged stream.</summary>
@@ -35,14 +35,14 @@ public sealed class TimeMerge<T>(
             // The initial waits overlap: all sources are timed from the same start.
             var begin = clock.GetTimestamp();
             for (var i = 0; i < sources.Count; i++)
-                await TakeAsync(new Source(sources[i], i) { Waited = clock.GetElapsedTime(begin) }, lifetime.Token);
+                await AdvanceAsync(new Source(sources[i], i) { Waited = clock.GetElapsedTime(begin) }, lifetime.Token);
             while (_heads.TryDequeue(out var head, out _))
             {
                 yield return head.Item;
-                await TakeAsync(head.Source, lifetime.Token);
+                await AdvanceAsync(head.Source, lifetime.Token);
             }
-            var pumping = _late.Writer.CompleteAfterAsync(PumpAllAsync());
-            await foreach (var item in _late.Reader.ReadAllAsync(ct))
+            var pumping = _unsorted.Writer.CompleteAfterAsync(PumpAllAsync());
+            await foreach (var item in _unsorted.Reader.ReadAllAsync(ct))
                 yield return item;
             await pumping;
         }
@@ -53,7 +53,7 @@ public sealed class TimeMerge<T>(
         }
     }
 
-    private async Task TakeAsync(Source source, CancellationToken ct)
+    private async Task AdvanceAsync(Source source, CancellationToken ct)
     {
         if (!source.Reader.TryRead(out var item))
         {
@@ -89,7 +89,7 @@ public sealed class TimeMerge<T>(
 
     private async Task<bool> ForwardAsync(T item, CancellationToken ct)
     {
-        await _late.Writer.WriteAsync(item, ct);
+        await _unsorted.Writer.WriteAsync(item, ct);
         return true;
     }
 
@@ -99,7 +99,7 @@ public sealed class TimeMerge<T>(
         while (await next)
         {
             while (source.Reader.TryRead(out var item))
-                await _late.Writer.WriteAsync(item, ct);
+                await _unsorted.Writer.WriteAsync(item, ct);
             next = source.Reader.WaitToReadAsync(ct).AsTask();
         }
     }

@@ -91,7 +91,7 @@ public sealed class CertificateAuthority : IDisposable
         var request = new CertificateRequest(CertificateNames.SubjectOf(node), key, HashAlgorithmName.SHA256);
         request.AddLeafExtensions(
             Certificate, [CertificateCheck.ServerAuthentication, CertificateCheck.ClientAuthentication]);
-        request.CertificateExtensions.Add(NamesOf(node));
+        request.CertificateExtensions.Add(AlternativeNamesOf(node));
         var validity = Validity.Of(Certificate);
         var (from, to) = (now - Backdating, now + lifetime);
         if (!validity.Contains(now))
@@ -129,7 +129,7 @@ public sealed class CertificateAuthority : IDisposable
         _key.Dispose();
     }
 
-    private static X509Extension NamesOf(PeerIdentity node)
+    private static X509Extension AlternativeNamesOf(PeerIdentity node)
     {
         var names = new SubjectAlternativeNameBuilder();
         names.AddDnsName(CertificateNames.UnitOf(node.Role));

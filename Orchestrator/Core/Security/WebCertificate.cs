@@ -19,11 +19,11 @@ public sealed partial class WebCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
-    private DiskSeal _seal = DiskSeal.None;
+    private DiskSeal _diskEncryption = DiskSeal.None;
     private bool _isTemporary;
     private X509Certificate2? _leaf;
     private SslServerAuthenticationOptions _options = new();
-    private (DateTime, DateTime) _readAt;
+    private (DateTime, DateTime) _loadedWriteTimes;
 
     private WebCertificate(string certificate, string key, string? selfSignedName, TimeProvider time, ILogger logger) =>
         (_certificatePath, _keyPath, _selfSignedName, _time, _logger) =
@@ -44,7 +44,7 @@ public sealed partial class WebCertificate : IDisposable
     /// <param name="seal">autolock's file encryption; until the unlock, a temporary certificate is served</param>
     public static WebCertificate SelfSigned(
         string path, string hostname, TimeProvider time, ILogger logger, DiskSeal? seal = null) =>
-        new(path, path, hostname, time, logger) { _seal = seal ?? DiskSeal.None };
+        new(path, path, hostname, time, logger) { _diskEncryption = seal ?? DiskSeal.None };
 
     /// <summary>SHA-256, as browsers show it.</summary>
     public string Fingerprint
@@ -61,12 +61,12 @@ public sealed partial class WebCertificate : IDisposable
     {
         lock (_lock)
         {
-            if (_isTemporary && !_seal.IsLocked)
+            if (_isTemporary && !_diskEncryption.IsLocked)
                 (_leaf, _isTemporary) = (null, false);
             if (_selfSignedName is not null
                 && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
                 EnsureSelfSigned();
-            else if (!_isTemporary && ChangedAt() != _readAt)
+            else if (!_isTemporary && WriteTimes() != _loadedWriteTimes)
                 Reload();
             return _options;
         }
@@ -74,7 +74,7 @@ public sealed partial class WebCertificate : IDisposable
 
     public void Dispose() => _leaf?.Dispose();
 
-    private (DateTime, DateTime) ChangedAt() =>
+    private (DateTime, DateTime) WriteTimes() =>
         (File.GetLastWriteTimeUtc(_certificatePath), File.GetLastWriteTimeUtc(_keyPath));
 
     /// <summary>Keeps the current certificate while the files are invalid, such as partly written.</summary>
@@ -86,19 +86,19 @@ public sealed partial class WebCertificate : IDisposable
         }
         catch (InvalidDataException e)
         {
-            _readAt = ChangedAt();
+            _loadedWriteTimes = WriteTimes();
             LogReloadFailed(_logger, e.Message);
         }
     }
 
     private void Read()
     {
-        var changed = ChangedAt();
+        var changed = WriteTimes();
         try
         {
-            Func<string, string> read = _selfSignedName is null ? File.ReadAllText : _seal.ReadText;
+            Func<string, string> read = _selfSignedName is null ? File.ReadAllText : _diskEncryption.ReadText;
             Load(read(_certificatePath), read(_keyPath));
-            _readAt = changed;
+            _loadedWriteTimes = changed;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or IOException
             or UnauthorizedAccessException)
@@ -123,7 +123,7 @@ public sealed partial class WebCertificate : IDisposable
 
     private void EnsureSelfSigned()
     {
-        _isTemporary = _seal.IsLocked;
+        _isTemporary = _diskEncryption.IsLocked;
         if (_leaf is null && !_isTemporary && File.Exists(_certificatePath))
         {
             Reload();
@@ -144,7 +144,7 @@ public sealed partial class WebCertificate : IDisposable
             Load(pem, pem);
             return;
         }
-        _seal.WriteFile(_certificatePath, System.Text.Encoding.ASCII.GetBytes(pem));
+        _diskEncryption.WriteFile(_certificatePath, System.Text.Encoding.ASCII.GetBytes(pem));
         Read();
     }
 

@@ -28,10 +28,10 @@ public sealed class FrameBatch : IBufferWriter<byte>
         BinaryPrimitives.WriteInt32BigEndian(_bytes.AsSpan(start), Length - start - HeaderBytes);
     }
 
-    public void Clear(int keptBytes)
+    public void Clear(int maxKeptBufferBytes)
     {
         Length = 0;
-        if (_bytes.Length > keptBytes)
+        if (_bytes.Length > maxKeptBufferBytes)
             Replace([]);
     }
 

@@ -19,7 +19,7 @@ public static class FrameStream
         frame.Add(message);
         await stream.WriteAsync(frame.Written, ct);
         await stream.FlushAsync(ct);
-        frame.Clear(keptBytes: 0); // not after a cancellation, when the stream may still use the buffer
+        frame.Clear(maxKeptBufferBytes: 0); // not after a cancellation, when the stream may still use the buffer
     }
 
     /// <summary>Reads one frame; null when the stream ends between two of them.</summary>

@@ -27,7 +27,7 @@ internal static class AdvertisedAddress
 
     /// <summary>Whether this host is a clone: another has its address and identity. Call while listening.</summary>
     /// <returns>null while no host with this node's identity responds at the address</returns>
-    public static async Task<bool?> HasOriginalAsync(
+    public static async Task<bool?> IsCloneAsync(
         string address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
     {
         if (ParseIfRemote(address) is not { } remote)

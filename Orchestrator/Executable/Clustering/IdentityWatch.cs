@@ -31,7 +31,7 @@ internal sealed class IdentityWatch(TimeProvider time)
             || (_retries.Count > 0 && time.GetElapsedTime(_retries.At) < Interval.Delay(_retries.Count, 0)))
             return false;
         // Null is inconclusive: no host with this identity responds at the address yet. Retry with backoff.
-        var isClone = await AdvertisedAddress.HasOriginalAsync(manager.Address, node.Identity, time, ct);
+        var isClone = await AdvertisedAddress.IsCloneAsync(manager.Address, node.Identity, time, ct);
         _retries = isClone is null ? (_retries.Count + 1, time.GetTimestamp()) : default;
         if (isClone is not null)
             _verified = manager;

@@ -39,24 +39,24 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly StoredNodeFile _stateFile;
     private readonly IdentityDirectory _identities;
     private readonly ILogger _logger;
-    private readonly LocalEngine _host;
-    private readonly LeaveSteps _leaving;
+    private readonly LocalEngine _localEngine;
+    private readonly LeaveSteps _leaveSteps;
     private readonly WorkerRejoin _rejoin;
-    private readonly RoleLoop _roles;
+    private readonly RoleLoop _roleLoop;
     private readonly IdentityWatch _identityWatch;
     private readonly FactsReader _facts;
     private readonly RegistryClient _registries;
     private readonly LocalNetworks _networks;
     private readonly SemaphoreSlim _commandLock = new(1);
     private readonly CancellationTokenSource _shutdown = new();
-    private readonly Channel<RunningNode> _removed = Channel.CreateBounded<RunningNode>(1);
+    private readonly Channel<RunningNode> _removalNotices = Channel.CreateBounded<RunningNode>(1);
     private volatile RunningNode? _membership;
 
     /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
     private string? _joinKey;
 
     /// <summary>The stored membership while locked. <see cref="HostContext.Seal"/> is the autolock cipher.</summary>
-    private volatile StoredNode? _locked;
+    private volatile StoredNode? _lockedMembership;
 
     public LocalNode(HostContext context)
     {
@@ -65,11 +65,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _stateFile = new StoredNodeFile(_paths.Root);
         _identities = new IdentityDirectory(_paths.Root, context.Seal);
         _logger = context.Logging.For("NodeMembership.LocalNode");
-        _leaving = new LeaveSteps(context, _logger);
+        _leaveSteps = new LeaveSteps(context, _logger);
         _rejoin = new WorkerRejoin(context, _logger);
-        _roles = new RoleLoop(context, _stateFile, () => _membership, _logger);
+        _roleLoop = new RoleLoop(context, _stateFile, () => _membership, _logger);
         _identityWatch = new IdentityWatch(context.Time);
-        _host = HostDescription.Read(context.Options);
+        _localEngine = HostDescription.Read(context.Options);
         _facts = new FactsReader(context, () => new PosixDisk());
         _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
         _networks = RuntimeFactory.NetworksOf(context);
@@ -84,7 +84,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Null without discovery.</summary>
     public Func<CancellationToken, Task<DiscoveryFacts>>? DiagnoseDiscovery { private get; set; }
 
-    public LocalEngine Engine => _membership is { } current ? _host.With(current.Description) : _host;
+    public LocalEngine Engine => _membership is { } current ? _localEngine.With(current.Description) : _localEngine;
 
     public ILocalNetworks? Networks => _membership?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
 
@@ -94,7 +94,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         ? current.State.Runtime == RuntimeFactory.Docker
         : _context.Options.Runtime != RuntimeChoice.Process && File.Exists(_context.Options.DockerSocket);
 
-    public LocalNodeStatus Status => _membership?.Status ?? (_locked is { } locked
+    public LocalNodeStatus Status => _membership?.Status ?? (_lockedMembership is { } locked
         ? new LocalNodeStatus
         {
             Role = LocalNodeRole.Manager, NodeId = new NodeId(locked.NodeId), IsLocked = true,
@@ -122,32 +122,32 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         if (_context.Seal.IsLocked)
         {
-            _locked = state;
+            _lockedMembership = state;
             LogLocked(_logger);
             return;
         }
         var identity = new LiveIdentity(NodeSetup.Load(_identities, _paths.Root));
         if (ManagerCertificate.RenewInvalid(state, identity, _context))
             _identities.Save(identity.Current);
-        (state, var manager) = await _roles.ResumeAsync(state, identity);
-        Activate(state, identity, manager);
+        (state, var manager) = await _roleLoop.ResumeAsync(state, identity);
+        StartRunningNode(state, identity, manager);
         LogResumed(_logger, state.NodeId, state.Manager ? "manager" : "worker");
     }
 
     public async Task UnlockAsync(byte[] key, CancellationToken ct)
     {
-        using var scope = await LockAsync(ct);
-        if (_locked is null)
+        using var scope = await SerializeCommandAsync(ct);
+        if (_lockedMembership is null)
             throw ApiException.Conflict("swarm is not locked");
         if (!_context.Seal.TryUnlock(key))
             throw new ApiException(401, "swarm could not be unlocked: invalid key provided");
         await ResumeOrExitAsync();
-        _locked = null;
+        _lockedMembership = null;
     }
 
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         if (_membership?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
             return;
         try
@@ -165,7 +165,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
         NodeRefusals.RequireNotMember(Status);
@@ -190,14 +190,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         if (_membership is { } member)
         {
             await RejoinAsync(member, command, ct);
             return;
         }
         NodeRefusals.RequireNotMember(Status);
-        await JoinUnderLockAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
+        await JoinAsNonMemberAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
     }
 
     private async Task RejoinAsync(RunningNode member, JoinCommand command, CancellationToken ct)
@@ -224,14 +224,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task JoinUnattendedAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         // Check the file, not the status: a member that failed to restart is inactive, and a join would erase its log.
         if (_stateFile.IsNewHost)
-            await JoinUnderLockAsync(command, managers, ct);
+            await JoinAsNonMemberAsync(command, managers, ct);
     }
 
     /// <summary>Gets a certificate, joins the Raft group if it is a manager's, and then starts the agent.</summary>
-    private async Task JoinUnderLockAsync(
+    private async Task JoinAsNonMemberAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
         var addresses = NodeSetup.ChooseForJoin(command.ListenAddress, command.AdvertiseAddress, _context);
@@ -259,13 +259,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             RunningManager? manager = null;
             if (joined.Role == NodeRole.Manager)
             {
-                (state, manager) = await _roles.StartManagerAsync(state, identity, command.RemoteAddresses, ct);
+                (state, manager) = await _roleLoop.StartManagerAsync(state, identity, command.RemoteAddresses, ct);
                 state.Managers = [.. known]; // the new state has only the command's addresses
                 rollback.Manager = manager;
                 await manager.Replica.JoinAsync(ct);
             }
             _stateFile.Save(state);
-            Activate(state, identity, manager);
+            StartRunningNode(state, identity, manager);
             _rejoin.DeleteExpired();
             LogJoined(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
@@ -286,22 +286,22 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <remarks>Runs to completion even if the client disconnects, so that a node never leaves partially.</remarks>
     public async Task LeaveAsync(bool force, CancellationToken aborted)
     {
-        using var scope = await LockAsync(aborted);
+        using var scope = await SerializeCommandAsync(aborted);
         var ct = _shutdown.Token;
-        if (_locked is { } locked)
+        if (_lockedMembership is { } locked)
         {
-            await _leaving.RemoveTasksAsync(locked, ct);
+            await _leaveSteps.RemoveTasksAsync(locked, ct);
             EndStoredMembership();
             DeleteLocalState();
-            _locked = null;
+            _lockedMembership = null;
             LogLeft(_logger, locked.ClusterId);
             return;
         }
         if (_membership is not { } current)
             throw ApiException.Unavailable("This node is not part of a swarm");
         if (current.Manager is { Replica.IsOnlyMember: false } manager)
-            await _leaving.StepDownAsync(ContextOf(manager), manager.Replica, ct);
-        await _leaving.StopTasksAsync(current, force, ct);
+            await _leaveSteps.StepDownAsync(ContextOf(manager), manager.Replica, ct);
+        await _leaveSteps.StopTasksAsync(current, force, ct);
         // A clone shares its identity with another host, which the managers must not mark as having left.
         if (current.Agent.SessionFailure is not { IsClone: true })
             await ClusterJoin.NotifyLeaveAsync(current, _context, ct);
@@ -314,7 +314,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         NodeRefusals.RequireNotMember(Status);
         var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
@@ -416,15 +416,15 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     }
 
     /// <summary>Starts or stops the manager to match the node's desired role, until cancelled.</summary>
-    public Task ReconcileRoleAsync(CancellationToken ct) => _roles.RunAsync(TryReconcileRoleAsync, ct);
+    public Task ReconcileRoleAsync(CancellationToken ct) => _roleLoop.RunAsync(TryReconcileRoleAsync, ct);
 
     /// <summary>No agent runs while locked, so this stops at-most-once tasks when their lease expires.</summary>
     public async Task FenceWhileLockedAsync(CancellationToken ct)
     {
         var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);
-        while (_locked is not null && fence.HasTasks)
+        while (_lockedMembership is not null && fence.HasTasks)
         {
-            if (fence.IsDue && await TryFenceAsync(fence, ct))
+            if (fence.IsLeaseExpired && await TryFenceAsync(fence, ct))
                 return;
             await Task.Delay(FencePollInterval, _context.Time, ct);
         }
@@ -432,8 +432,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
     {
-        using var scope = await LockAsync(ct);
-        if (_locked is not { } state)
+        using var scope = await SerializeCommandAsync(ct);
+        if (_lockedMembership is not { } state)
             return true;
         using var network = RunningNode.NetworkOf(state, _context);
         await using var runtime = RuntimeFactory.Create(
@@ -444,7 +444,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Leaves the cluster whenever the managers remove this node. Runs until cancelled.</summary>
     public async Task LeaveWhenRemovedAsync(CancellationToken ct)
     {
-        await foreach (var removed in _removed.Reader.ReadAllAsync(ct))
+        await foreach (var removed in _removalNotices.Reader.ReadAllAsync(ct))
         {
             LogRemoved(_logger, removed.State.ClusterId);
             while (!await TryLeaveAsync(removed, ct))
@@ -455,10 +455,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Stops the tasks first, because nothing would stop them after the membership ends.</summary>
     private async Task<bool> TryLeaveAsync(RunningNode removed, CancellationToken ct)
     {
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         if (_membership != removed)
             return true;
-        if (!await _leaving.TryStopTasksAsync(removed, ct))
+        if (!await _leaveSteps.TryStopTasksAsync(removed, ct))
             return false;
         try
         {
@@ -476,15 +476,15 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         // A clone is a second host with this manager's identity. Commands must not wait seconds for the probe.
         var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
-        using var scope = await LockAsync(ct);
+        using var scope = await SerializeCommandAsync(ct);
         if (_membership is not { } current)
             return true;
         if (current == clone)
-            await _leaving.TryStopTasksAsync(clone, ct);
+            await _leaveSteps.TryStopTasksAsync(clone, ct);
         if (current == clone || _identityWatch.HasInvalidCertificate(current))
             return await TryRestartAsync(current);
         var before = current.Manager;
-        var done = await _roles.StepAsync(current, () => SetApiManager(null), ct);
+        var done = await _roleLoop.StepAsync(current, () => SetApiManager(null), ct);
         if (current.Manager != before)
             SetApiManager(current.Manager);
         return done;
@@ -520,15 +520,15 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         ProbeDataPaths = new DataPathProbe(_context.Time).RunAsync,
     };
 
-    private void Activate(StoredNode state, LiveIdentity identity, RunningManager? manager)
+    private void StartRunningNode(StoredNode state, LiveIdentity identity, RunningManager? manager)
     {
         RunningNode? started = null;
         started = RunningNode.Start(
             new RunningNodeContext(state, identity, manager), _context, new NodeEvents(
-                () => _removed.Writer.TryWrite(started!), _identities.Save, _roles.Wake));
+                () => _removalNotices.Writer.TryWrite(started!), _identities.Save, _roleLoop.Wake));
         _membership = started;
         SetApiManager(manager);
-        _roles.Wake();
+        _roleLoop.Wake();
     }
 
     /// <summary>Starts the only manager of a cluster that is new or restored.</summary>
@@ -538,14 +538,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         _identities.Save(first.Identity);
         var identity = new LiveIdentity(first.Identity);
-        var manager = await RunningManager.OpenAsync(_roles.OptionsOf(first.Addresses, []), identity, _context);
+        var manager = await RunningManager.OpenAsync(_roleLoop.OptionsOf(first.Addresses, []), identity, _context);
         undo.Add(manager);
         var state = NodeSetup.StateOf(first.Identity, first.Addresses, manager.EndPoint, first.Runtime);
         state.DataAddress = first.DataAddress;
         var applied = await manager.Replica.Node.ProposeAsync(transaction(state.AdvertiseAddress), ct);
         Invariant.Require(applied.Accepted, "the first transaction has no conflicts");
         _stateFile.Save(state);
-        Activate(state, identity, manager);
+        StartRunningNode(state, identity, manager);
         return state;
     }
 
@@ -554,7 +554,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         EndStoredMembership();
         Api.Manager = null;
         _membership = null;
-        await _leaving.LeaveNetworksAsync(current.LeaveNetworksAsync);
+        await _leaveSteps.LeaveNetworksAsync(current.LeaveNetworksAsync);
         await current.DisposeAsync();
         DeleteLocalState();
     }
@@ -573,7 +573,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (!Directory.Exists(_paths.Networks))
             return;
         using var former = RunningNode.NetworkOf(new StoredNode(), _context);
-        await _leaving.LeaveNetworksAsync(former.RemoveAsync);
+        await _leaveSteps.LeaveNetworksAsync(former.RemoveAsync);
     }
 
     private void DeleteLocalState()
@@ -606,7 +606,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private async Task<LockScope> LockAsync(CancellationToken ct)
+    private async Task<LockScope> SerializeCommandAsync(CancellationToken ct)
     {
         await _commandLock.WaitAsync(ct);
         return new LockScope(_commandLock);

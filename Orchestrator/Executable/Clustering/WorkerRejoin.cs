@@ -19,10 +19,10 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
     public async Task<NodeIdentity> RenewAsync(RunningNode member, JoinCommand command, CancellationToken ct)
     {
         var former = member.Identity.Current;
-        var isOwnToken = JoinToken.TryParse(command.JoinToken, out var token, out _) && former.Roots.Any(token.IsFor);
+        var isSameCluster = JoinToken.TryParse(command.JoinToken, out var token, out _) && former.Roots.Any(token.IsFor);
         // A clone is a host whose identity another connected host also uses.
         var isDisconnectedWorker = member is { State.Manager: false, Agent.SessionFailure.IsClone: false };
-        if (!isDisconnectedWorker || !(isOwnToken || HasExpired(former)))
+        if (!isDisconnectedWorker || !(isSameCluster || HasExpired(former)))
             throw NodeRefusals.AlreadyMember();
 
         var host = new JoiningHost(context.Options.Hostname, command.Availability) { Former = former, IsMember = true };

@@ -13,10 +13,10 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
 
     /// <summary>The trusted CAs in this manager's snapshot.</summary>
-    private volatile string[] _roots = store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
+    private volatile string[] _storedRoots = store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
 
     /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
-    public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_roots);
+    public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_storedRoots);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -51,7 +51,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
                 // With that snapshot, this manager can update nodes that missed the rotation, even without a quorum.
                 if (!cluster.Successions.IsEmpty)
                     await ReplaceLogKeyAsync(ct);
-                _roots = [.. roots];
+                _storedRoots = [.. roots];
             }
             return true;
         }

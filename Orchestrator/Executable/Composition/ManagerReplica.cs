@@ -54,7 +54,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             raft,
             new RaftContext(store, context.Logging.For("Consensus.RaftNode"), context.Time)
             {
-                Transport = Transport, Ids = context.Ids, IfNew = options.IfNew, Format = Transaction.CurrentFormat,
+                Transport = Transport, Ids = context.Ids, InitialMember = options.IfNew, Format = Transaction.CurrentFormat,
                 Seal = context.Seal,
             });
         Keys = new KeyReconciler(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));

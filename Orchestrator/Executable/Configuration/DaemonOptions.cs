@@ -126,7 +126,7 @@ public sealed record DaemonOptions
     public int? RaftSnapshotEntries { get; init; }
 
     /// <exception cref="OptionException">a value cannot be used</exception>
-    public static DaemonOptions From(OptionSources sources, string machineName)
+    public static DaemonOptions From(OptionSources sources, string defaultHostname)
     {
         var defaults = new DaemonOptions();
         var hosts = ParseList(sources, "hosts", OptionValues.ApiHost).ToArray();
@@ -143,12 +143,12 @@ public sealed record DaemonOptions
             WebUiUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
             TlsCertificate = Scalar(sources, "tls-cert"),
             TlsKey = Scalar(sources, "tls-key"),
-            HookAddress = Parse(sources, "hook-addr", OptionValues.HookEndPoint),
+            HookAddress = Parse(sources, "hook-addr", OptionValues.WebhookEndPoint),
             Listen = Parse(sources, "listen-addr", OptionValues.EndPoint) ?? defaults.Listen,
             Advertise = Scalar(sources, "advertise-addr") ?? defaults.Advertise,
             Discovery = DiscoveryOptions.Read(sources),
             JoinTokenFile = DiscoveryOptions.ReadTokenFile(sources),
-            Hostname = Parse(sources, "hostname", OptionValues.Hostname) ?? machineName,
+            Hostname = Parse(sources, "hostname", OptionValues.Hostname) ?? defaultHostname,
             Runtime = Parse(sources, "runtime", text => (RuntimeChoice?)OptionValues.OneOf<RuntimeChoice>(text))
                 ?? defaults.Runtime,
             DockerSocket = Parse(sources, "docker-host", OptionValues.DockerSocket) ?? defaults.DockerSocket,

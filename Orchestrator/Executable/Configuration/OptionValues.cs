@@ -10,7 +10,7 @@ internal static class OptionValues
     private const string UnixScheme = "unix://";
     private const int MaxUnixPath = 107;
     private const int MetricsPort = 9323; // as for Docker's metrics
-    private const int HookPort = 9324;
+    private const int WebhookPort = 9324;
 
     /// <summary>The value that disables a listener.</summary>
     public const string Disabled = "none";
@@ -63,7 +63,7 @@ internal static class OptionValues
             ? address
             : throw new FormatException("expected an HTTP or HTTPS URL, such as https://swarm.example.com");
 
-    public static IPEndPoint HookEndPoint(string text) => EndPoint(text, HookPort);
+    public static IPEndPoint WebhookEndPoint(string text) => EndPoint(text, WebhookPort);
 
     private static IPEndPoint EndPoint(string text, int defaultPort)
     {

@@ -73,15 +73,15 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
     private async Task RunAsync(CancellationToken ct)
     {
         var time = _context.Time;
-        var connected = time.GetTimestamp();
+        var lastConnectedAt = time.GetTimestamp();
         for (var reportedLeaving = false; ; await Task.Delay(SearchRetry.PollInterval, time, ct))
         {
             if (_node.Current is { } current)
             {
                 reportedLeaving = false;
                 if (current.Agent.HasSession)
-                    connected = time.GetTimestamp();
-                else if (time.GetElapsedTime(connected) >= SessionGrace)
+                    lastConnectedAt = time.GetTimestamp();
+                else if (time.GetElapsedTime(lastConnectedAt) >= SessionGrace)
                     await SearchAsync(current, ct);
             }
             else if (_context.Options.JoinTokenFile is not { } tokenFile)
@@ -92,7 +92,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
                 LogJoining(tokenFile, _settings.Url);
                 var join = new UnattendedJoin(_node, tokenFile, _search, time);
                 await _joining.RunAsync(() => _stateFile.IsNewHost, join.TryAsync, ct);
-                connected = time.GetTimestamp();
+                lastConnectedAt = time.GetTimestamp();
             }
             else if (!reportedLeaving && _stateFile.HasLeft)
             {
@@ -119,7 +119,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
             Url = _settings.Url,
             JoinProblem = joins && _stateFile.IsNewHost ? _joining.Problem : null,
             FormerNodeFile = joins && _stateFile.HasLeft ? _stateFile.FormerPath : null,
-            SearchProblem = _searching.Problem,
+            LeaderSearchProblem = _searching.Problem,
             RegistrationProblem = _registration?.Problem ?? "",
         };
         using var timer = new CancellationTokenSource(DiagnoseTimeout, _context.Time);
@@ -127,7 +127,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         try
         {
             var listed = await _source.ListAsync(linked.Token);
-            return facts with { AddressCount = listed.Addresses.Length, Ignored = listed.Ignored };
+            return facts with { AddressCount = listed.Addresses.Length, IgnoredEntries = listed.Ignored };
         }
         catch (DiscoveryException e)
         {

@@ -23,40 +23,40 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
 
     private readonly DiskProbe _disk = new(openDisk, context.Time);
 
-    /// <param name="membership">null while this host is in no cluster</param>
-    public async Task<HostFacts> ReadAsync(RunningNode? membership, CancellationToken ct) => new()
+    /// <param name="runningNode">null while this host is in no cluster</param>
+    public async Task<HostFacts> ReadAsync(RunningNode? runningNode, CancellationToken ct) => new()
     {
         Now = context.Now,
-        Node = membership?.Status ?? new LocalNodeStatus(),
+        Node = runningNode?.Status ?? new LocalNodeStatus(),
         Disk = await _disk.ReadAsync(context.Options.DataDirectory, ct),
-        Engine = await EngineAsync(membership, ct),
-        Certificate = membership?.Identity.Current.Validity is { } validity
+        Engine = await EngineAsync(runningNode, ct),
+        Certificate = runningNode?.Identity.Current.Validity is { } validity
             ? new CertificateFacts(validity.NotBefore, validity.NotAfter)
             : null,
-        Disconnection = membership?.Agent.SessionFailure is { } failure
+        Disconnection = runningNode?.Agent.SessionFailure is { } failure
             ? new DisconnectionFacts(failure.Manager, failure.Error, failure.IsClone)
             : null,
-        StaleAddress = await LostAddressAsync(membership, ct),
-        Group = membership?.Manager is { } manager
-            ? await GroupAsync(
-                manager.Replica.Node.Status, ClusterConnector.ForNode(membership.Identity, context.Time), ct)
+        StaleAddress = await StaleAddressAsync(runningNode, ct),
+        Group = runningNode?.Manager is { } manager
+            ? await RaftGroupAsync(
+                manager.Replica.Node.Status, ClusterConnector.ForNode(runningNode.Identity, context.Time), ct)
             : null,
-        Networks = membership is null ? null : await NetworksAsync(membership, ct),
-        Firewalls = membership is null ? [] : await FirewallProbe.ReadAsync(membership, context.Time, ct),
+        Networks = runningNode is null ? null : await NetworksAsync(runningNode, ct),
+        Firewalls = runningNode is null ? [] : await FirewallProbe.ReadAsync(runningNode, context.Time, ct),
     };
 
     /// <returns>the manager's advertised address if it no longer leads to this host; otherwise empty</returns>
-    private async Task<string> LostAddressAsync(RunningNode? membership, CancellationToken ct) =>
-        membership?.Manager is { Address: var advertised }
-        && await AdvertisedAddress.IsLostAsync(advertised, membership.Identity, context.Time, ct)
+    private async Task<string> StaleAddressAsync(RunningNode? runningNode, CancellationToken ct) =>
+        runningNode?.Manager is { Address: var advertised }
+        && await AdvertisedAddress.IsLostAsync(advertised, runningNode.Identity, context.Time, ct)
             ? advertised
             : "";
 
-    private async Task<NetworkFacts?> NetworksAsync(RunningNode membership, CancellationToken ct)
+    private async Task<NetworkFacts?> NetworksAsync(RunningNode runningNode, CancellationToken ct)
     {
         try
         {
-            return await membership.DiagnoseNetworksAsync(ct).WaitAsync(NetworkTimeout, context.Time, ct);
+            return await runningNode.DiagnoseNetworksAsync(ct).WaitAsync(NetworkTimeout, context.Time, ct);
         }
         catch (Exception exception) when (exception is NetworkException or TimeoutException)
         {
@@ -64,7 +64,7 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         }
     }
 
-    private async Task<GroupFacts> GroupAsync(
+    private async Task<GroupFacts> RaftGroupAsync(
         MemberStatus status, ClusterConnector connector, CancellationToken ct) => new()
     {
         Voters = status.Membership.Members.Count(member => member.Votes),
@@ -90,15 +90,15 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         };
     }
 
-    private async Task<EngineFacts> EngineAsync(RunningNode? membership, CancellationToken ct)
+    private async Task<EngineFacts> EngineAsync(RunningNode? runningNode, CancellationToken ct)
     {
-        var facts = new EngineFacts { CgroupVersion = CgroupVersion(), OpenFiles = OpenFiles() };
-        if (membership is not null)
+        var facts = new EngineFacts { CgroupVersion = CgroupVersion(), OpenFiles = SoftOpenFileLimit() };
+        if (runningNode is not null)
             return facts with
             {
-                Runtime = membership.State.Runtime, Error = membership.Description.RuntimeError,
-                DiskFull = membership.Description.EngineLabels.GetValueOrDefault(LabelNames.DiskFull, ""),
-                MemoryPressure = membership.Description.EngineLabels.GetValueOrDefault(LabelNames.MemoryPressure, ""),
+                Runtime = runningNode.State.Runtime, Error = runningNode.Description.RuntimeError,
+                DiskFull = runningNode.Description.EngineLabels.GetValueOrDefault(LabelNames.DiskFull, ""),
+                MemoryPressure = runningNode.Description.EngineLabels.GetValueOrDefault(LabelNames.MemoryPressure, ""),
             };
         try
         {
@@ -117,7 +117,7 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         return Directory.Exists("/sys/fs/cgroup/memory") ? 1 : 0;
     }
 
-    private static long? OpenFiles()
+    private static long? SoftOpenFileLimit()
     {
         var line = File.ReadLines("/proc/self/limits")
             .FirstOrDefault(text => text.StartsWith("Max open files", StringComparison.Ordinal), "");

@@ -9,7 +9,7 @@ namespace Orchestrator.Executable.Recovery;
 internal static class SoleManager
 {
     /// <summary>Limits the node records in the transaction to half of the largest Raft log entry.</summary>
-    private const int MaxAwaitedBytes = 4 * 1024 * 1024;
+    private const int MaxNodeRecordBytes = 4 * 1024 * 1024;
 
     /// <summary>
     /// Demotes all other managers, because their logs now belong to a different Raft group and they cannot rejoin
@@ -24,7 +24,7 @@ internal static class SoleManager
         var isRestore = state.Node(manager.Id) is null; // from a backup, as opposed to --force-new-cluster
         // A node may have volumes that the backup lacks, so tasks with volumes wait until it has reported them.
         if (isRestore && state.Format >= Formats.DataSafety)
-            nodes = nodes.UnionBy(NodesToAwait(state), node => node.Id).Select(PendingReports.MarkUnreported);
+            nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
         // A volume that was incomplete in the backup may have the current data now, so its lock (hold) is removed.
         var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
@@ -38,13 +38,13 @@ internal static class SoleManager
         state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);
 
     /// <summary>The nodes to mark as unreported: as many as fit in the log entry, those with volumes first.</summary>
-    private static IEnumerable<Node> NodesToAwait(StateSnapshot state)
+    private static IEnumerable<Node> NodesToMarkUnreported(StateSnapshot state)
     {
         var bytes = 0;
         foreach (var node in state.Nodes.Values.OrderBy(node => node.Description.Volumes is null))
         {
             bytes += RecordSerializer.Serialize(node).Length;
-            if (bytes > MaxAwaitedBytes)
+            if (bytes > MaxNodeRecordBytes)
                 yield break;
             yield return node;
         }

@@ -34,13 +34,13 @@ internal sealed partial class GroupAdmission(
         var address = AddressIn(request);
         var joining = new Member(new MemberId(request.MemberId), peer.NodeId.Value, address.ToString(), Votes: false);
         var status = await RequireLeaderAsync(ct);
-        Check(joining, peer, request, status);
+        RequireAdmissible(joining, peer, request, status);
         if (status.Membership.Find(joining.Id)?.Address == joining.Address)
             return Describe(status);
         await DialBackAsync(joining, address, status, ct);
         status = await RequireLeaderAsync(ct); // the group may have changed during the dial-back
-        Check(joining, peer, request, status);
-        await ChangeAsync(joining, status, ct);
+        RequireAdmissible(joining, peer, request, status);
+        await AddOrUpdateAsync(joining, status, ct);
         return Describe(node.Status);
     }
 
@@ -61,7 +61,7 @@ internal sealed partial class GroupAdmission(
         };
     }
 
-    private void Check(Member joining, PeerIdentity peer, RaftJoinRequest request, MemberStatus status)
+    private void RequireAdmissible(Member joining, PeerIdentity peer, RaftJoinRequest request, MemberStatus status)
     {
         var members = status.Membership;
         var known = members.Find(joining.Id);
@@ -135,7 +135,7 @@ internal sealed partial class GroupAdmission(
         }
     }
 
-    private async Task ChangeAsync(Member joining, MemberStatus status, CancellationToken ct)
+    private async Task AddOrUpdateAsync(Member joining, MemberStatus status, CancellationToken ct)
     {
         try
         {

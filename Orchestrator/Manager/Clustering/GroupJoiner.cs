@@ -53,7 +53,7 @@ internal sealed partial class GroupJoiner(
         {
             if (await WaitAsync(status => !IsJoined(status), Timeout.InfiniteTimeSpan, ct) == WaitResult.NodeStopped)
                 return false;
-            if (await FindsLeaderAsync(ct))
+            if (await RegainsLeaderAsync(ct))
                 continue;
             var leader = node.Status.LeaderMember;
             if (node.Status.IsRemoved || await RejoinShowsRemovalAsync(leader, ct))
@@ -69,23 +69,23 @@ internal sealed partial class GroupJoiner(
 
     /// <summary>Ends early if a retry is no longer needed, or can go to a new leader.</summary>
     private Task<WaitResult> BackOffAsync(int failures, Member? leader, CancellationToken ct) => WaitAsync(
-        status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct);
+        status => IsJoinedOrRemoved(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct);
 
     /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
-    private async Task<bool> FindsLeaderAsync(CancellationToken ct) =>
-        IsRegistered(node.Status)
-        && await WaitAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == WaitResult.Met
+    private async Task<bool> RegainsLeaderAsync(CancellationToken ct) =>
+        IsListedAtOwnAddress(node.Status)
+        && await WaitAsync(status => IsJoinedOrRemoved(status) || !IsListedAtOwnAddress(status), NoLeaderTimeout, ct) == WaitResult.Met
         && IsJoined(node.Status);
 
     /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
-    private bool HasContact(MemberStatus status) => IsRegistered(status) || !status.Leader.IsNone || status.IsRemoved;
+    private bool HasContact(MemberStatus status) => IsListedAtOwnAddress(status) || !status.Leader.IsNone || status.IsRemoved;
 
-    private bool IsDone(MemberStatus status) => IsJoined(status) || status.IsRemoved;
+    private bool IsJoinedOrRemoved(MemberStatus status) => IsJoined(status) || status.IsRemoved;
 
-    private bool IsRegistered(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
+    private bool IsListedAtOwnAddress(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
 
     private bool IsJoined(MemberStatus status) =>
-        IsRegistered(status) && !status.Leader.IsNone && !status.IsRemoved;
+        IsListedAtOwnAddress(status) && !status.Leader.IsNone && !status.IsRemoved;
 
     /// <summary>Also true if the same leader has another address.</summary>
     private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
@@ -142,7 +142,7 @@ internal sealed partial class GroupJoiner(
     /// <summary>The leader changes its own address directly.</summary>
     private Task RequestJoinAsync(MemberStatus status, CancellationToken ct) => status.Role == RaftRole.Leader
         ? _changes.ChangeAddressAsync(status.Self, _address, ct)
-        : client.JoinAsync(Others(status), new RaftJoinRequest
+        : client.JoinAsync(AddressesToTry(status), new RaftJoinRequest
         {
             MemberId = status.Self.Value,
             Incarnation = status.Membership.Incarnation,
@@ -150,7 +150,7 @@ internal sealed partial class GroupJoiner(
             Format = status.Format,
         }, ct);
 
-    private IEnumerable<string> Others(MemberStatus status) => status.Membership.Members
+    private IEnumerable<string> AddressesToTry(MemberStatus status) => status.Membership.Members
         .Where(member => member.Id != status.Self)
         .OrderByDescending(member => member.Id == status.Leader)
         .Select(member => member.Address)

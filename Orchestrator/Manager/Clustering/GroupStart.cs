@@ -9,7 +9,7 @@ internal static class GroupStart
     /// <summary>Uses the member in the directory. An empty or missing directory gets a new member ID in the existing
     /// Raft group: a member that has lost its log must never reuse its ID.</summary>
     /// <param name="managers">last known manager addresses, <c>ip:port</c>; contacted only for a new member</param>
-    /// <returns>for <see cref="Raft.RaftContext.IfNew"/>; null when the directory holds a member</returns>
+    /// <returns>for <see cref="Raft.RaftContext.InitialMember"/>; null when the directory holds a member</returns>
     /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
     public static async Task<NewMember?> PrepareAsync(
         string directory, GroupClient client, IEnumerable<string> managers, IdSource ids, CancellationToken ct)

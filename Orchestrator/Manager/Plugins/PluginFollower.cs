@@ -19,7 +19,7 @@ internal sealed class PluginFollower(PluginHost host, StateStore store, IPropose
                 if (applied is null && store.Current.All(StoredKinds.Plugins).IsEmpty)
                     continue;
                 // A state that is being replayed may enable a plugin that was disabled long ago.
-                while (applied is null && !await IsCurrentAsync(ct))
+                while (applied is null && !await HasCaughtUpAsync(ct))
                     await Task.Delay(RetryPause, time, ct);
                 var state = store.Current;
                 var table = state.All(StoredKinds.Plugins);
@@ -34,7 +34,7 @@ internal sealed class PluginFollower(PluginHost host, StateStore store, IPropose
         }
     }
 
-    private async Task<bool> IsCurrentAsync(CancellationToken ct)
+    private async Task<bool> HasCaughtUpAsync(CancellationToken ct)
     {
         try
         {

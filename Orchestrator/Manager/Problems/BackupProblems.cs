@@ -29,23 +29,23 @@ internal static class BackupProblems
             .Where(run => run.FailedIn > BackupPhase.Preparing) // a run that fails in preparation was only rejected
             .ToList();
         // A failed import into the running database has changed its data, so that problem does not expire.
-        var partial = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
-        var failed = partial ?? unresolved.Find(
+        var partialImport = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
+        var failed = partialImport ?? unresolved.Find(
             run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreReportPeriod);
         if (failed is null)
             return null;
         var arguments = BackupCatalog.Arguments(failed.Namespace, failed.Volume);
-        var choice = failed.Source == failed.Volume
+        var sourceFlag = failed.Source == failed.Volume
             ? $"--snapshot {failed.Snapshot[..8]}"
             : $"--from {ShellWords.Quote(failed.Source)}";
         var finding = new Finding(Severity.Warn, Check,
             $"the restore of {BackupCatalog.Describe(failed.Namespace, failed.Volume)} failed: {failed.Error}",
-            partial is null ? "the backup may be unusable" : "the volume may have only a part of the dump",
-            $"fix the cause, and run swarmnet volume restore {choice} {arguments}");
+            partialImport is null ? "the backup may be unusable" : "the volume may have only a part of the dump",
+            $"fix the cause, and run swarmnet volume restore {sourceFlag} {arguments}");
         var subject = $"restore/{Namespaces.Qualify(failed.Namespace, failed.Volume)}";
         return new Problem(ProblemKind.Backup, subject, finding)
         {
-            Namespace = failed.Namespace, MayBeTransient = false, IsCritical = partial is not null,
+            Namespace = failed.Namespace, MayBeTransient = false, IsCritical = partialImport is not null,
         };
     }
 

@@ -62,7 +62,7 @@ internal static class KillProblems
     private static Stop? LastStopOf(ServiceTask task) => task.Status switch
     {
         { State: TaskState.Shutdown, Container.ExitCode: { } code } =>
-            new(task, task.Meta.UpdatedAt, code == ContainerStatus.KilledExitCode),
+            new(task, task.Meta.UpdatedAt, code == ContainerStatus.SigkillExitCode),
         { Suspension: { Phase: not SuspensionPhase.Stopping } stop } => new(task, stop.Since, stop.WasKilled),
         _ => null,
     };

@@ -36,7 +36,7 @@ internal static class RolloutProblems
     private static Problem OfDeployment(StateSnapshot state, StackRevision revision)
     {
         var (stack, flag) = (revision.Stack, Namespaces.Flag(revision.Namespace));
-        var canRollBack = new StackRevisions(state.In(revision.Namespace), stack).Previous is not null;
+        var canRollBack = new StackRevisions(state.In(revision.Namespace), stack).DefaultRollbackTarget is not null;
         var finding = new Finding(Severity.Warn, "deployments",
             $"the deployment of stack {Namespaces.Qualify(revision.Namespace, stack)} has failed",
             SanitizedText.Of(revision.Deployment!.Message),

@@ -49,7 +49,7 @@ internal sealed class RouteHealth
 
     private string Name => _service.Spec.Name + Namespaces.Flag(_service.Namespace);
 
-    private string SetPort => $"set the port with swarmnet service update --domain-port PORT {Name}";
+    private string SetPortRemedy => $"set the port with swarmnet service update --domain-port PORT {Name}";
 
     /// <summary>The target ports: the route's own, else those of the ready tasks, else the spec's.</summary>
     public int[] PortsOf(HttpRoute route)
@@ -90,7 +90,7 @@ internal sealed class RouteHealth
         if (ReadyTasksOf(route) == 0)
             return OfNoReadyTask(route);
         var isDetected = route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec);
-        return (isDetected ? OfExposedPort() : OfDeclaredPort(route)) ?? OfRequests(route);
+        return (isDetected ? OfExposedPort() : OfDeclaredPort(route)) ?? OfFailingRequests(route);
     }
 
     private RouteProblem OfNoReadyTask(HttpRoute route)
@@ -101,10 +101,10 @@ internal sealed class RouteHealth
         // During an update, a task does not become ready until its port is known.
         var listening = route.Port > 0 || !TargetPorts.NeedsDetection(_service.Spec) ? [] : ListeningPorts();
         if (listening.Length > 1)
-            return new(RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPort);
+            return new(RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPortRemedy);
         if (_ready.Length > 0)
             return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
-                + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPort}");
+                + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPortRemedy}");
         return _state.ScaledSpecOf(_service).Mode is { Kind: ModeKind.Replicated, Replicas: 0 }
             ? new(RouteDto.NoReadyTask, "the service has 0 replicas", $"swarmnet service update --replicas 1 {Name}")
             : new(RouteDto.NoReadyTask, "no task is running and ready", $"see swarmnet service ps {Name}");
@@ -141,7 +141,7 @@ internal sealed class RouteHealth
         };
     }
 
-    private RouteProblem? OfRequests(HttpRoute route)
+    private RouteProblem? OfFailingRequests(HttpRoute route)
     {
         var reports = FailingNodes.GetValue(_state.Nodes, static nodes => nodes.Values.Where(node => node.IsReady)
             .SelectMany(node => node.Description.Networking?.FailingRoutes ?? [], (node, name) => (node, name))
@@ -172,7 +172,7 @@ internal sealed class RouteHealth
             RouteDto.WrongPort,
             $"the route leads to port {PortsOf(route)[0]}, but the tasks were seen listening only on "
             + string.Join(", ", _ready[0].Status.Detected!.Listening),
-            route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPort)
+            route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPortRemedy)
         : null;
 
     /// <summary>A list of the maximum length may be truncated, and so proves nothing.</summary>
@@ -182,7 +182,7 @@ internal sealed class RouteHealth
 
     private RouteProblem? OfExposedPort() => _ready.All(IgnoresExposedPort) && _ready[0].Status.Detected is { } first
         ? new(RouteDto.WrongPort, $"the image exposes port {first.Exposed}, but the tasks listen on "
-            + string.Join(", ", first.Listening), SetPort)
+            + string.Join(", ", first.Listening), SetPortRemedy)
         : null;
 
     private static bool IgnoresExposedPort(ServiceTask task) =>

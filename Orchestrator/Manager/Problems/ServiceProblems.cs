@@ -178,7 +178,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (!state.IsUnplaced(task) || _explained++ >= MaxExplained)
             return DebugHint(service);
         _explainer ??= new Explainer(state, now);
-        var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Refusals;
+        var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Rejections;
         // Prefer the refusal of the volume's node: the other nodes merely lack the volume.
         var refusal = refusals.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
             .FirstOrDefault();

@@ -39,7 +39,7 @@ internal static class AffectedNodes
                     nodes.UnionWith(
                         change.Snapshot.TasksOf(new(key.Key)).Values.Select(task => task.NodeId).OfType<NodeId>());
                     break;
-                case Table.Tasks when NodeOf(before, change.Snapshot, key.Key, out var isNew) is { } node:
+                case Table.Tasks when NodeToNotify(before, change.Snapshot, key.Key, out var isNew) is { } node:
                     if (isNew && onNewTask is not null)
                         onNewTask(node);
                     else
@@ -58,9 +58,9 @@ internal static class AffectedNodes
     /// <summary>The settings changed by which agents detect the port that a task listens on.</summary>
     private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } now
-        && (Differs(old, now, old.TemplateRevision) || Differs(old, now, now.TemplateRevision));
+        && (DetectionDiffers(old, now, old.TemplateRevision) || DetectionDiffers(old, now, now.TemplateRevision));
 
-    private static bool Differs(Service old, Service now, ulong revision) =>
+    private static bool DetectionDiffers(Service old, Service now, ulong revision) =>
         TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(now, revision)
         || PortWatch.MinReadyRevisionOf(old, revision) != PortWatch.MinReadyRevisionOf(now, revision);
 
@@ -69,7 +69,7 @@ internal static class AffectedNodes
 
     // An agent's own status report affects no session. A desired state never moves backward,
     // so comparing snapshots that are several changes apart misses nothing.
-    private static NodeId? NodeOf(StateSnapshot before, StateSnapshot after, string id, out bool isNew)
+    private static NodeId? NodeToNotify(StateSnapshot before, StateSnapshot after, string id, out bool isNew)
     {
         var (old, now) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));
         isNew = old?.NodeId is null && now is { Restart: null, Desired: <= TaskState.Complete };

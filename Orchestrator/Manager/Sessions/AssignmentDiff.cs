@@ -15,8 +15,8 @@ namespace Orchestrator.Manager.Sessions;
 /// its desired state, its suspension (a stop for a volume operation), the predecessor that it awaits and the detection
 /// of its listening ports can differ. The stop grace period is sent with them.
 /// </summary>
-/// <param name="Held">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
-internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
+/// <param name="DelayedStops">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
+internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> DelayedStops)
 {
     public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
 
@@ -56,14 +56,14 @@ internal sealed record AssignmentDelta(
 internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
-    /// <param name="isHeld">whether the task's stop is delayed, as while other nodes may still route to it</param>
-    /// <param name="lacksTeams">the agent supports neither namespaces nor the whole security context. Like the other
+    /// <param name="isStopDelayed">whether the task's stop is delayed, as while other nodes may still route to it</param>
+    /// <param name="lacksNamespaces">the agent supports neither namespaces nor the whole security context. Like the other
     /// two flags, it is true for version 0.2 or earlier</param>
     public static AssignmentDelta Between(
-        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool lacksTeams = false,
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isStopDelayed, bool lacksNamespaces = false,
         bool lacksPods = false, bool lacksDrivers = false)
     {
-        var (tasks, held) = (state.TasksOn(node), view.Held);
+        var (tasks, delayedStops) = (state.TasksOn(node), view.DelayedStops);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
         var (detection, outdated) = DetectionOf(view, state, tasks);
         if (view.Format != state.Format)
@@ -71,24 +71,24 @@ internal static class AssignmentDiff
         foreach (var key in KeysToCompare(view, tasks, outdated))
         {
             var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
-            var sent = StateToSend(previous, view.Held.Contains(key));
-            var keepsRunning = task is not null && IsStopPending(task) && isHeld(task.Id);
-            var delayChanged = keepsRunning != view.Held.Contains(key);
+            var sent = StateToSend(previous, view.DelayedStops.Contains(key));
+            var keepsRunning = task is not null && IsStopPending(task) && isStopDelayed(task.Id);
+            var delayChanged = keepsRunning != view.DelayedStops.Contains(key);
             var mustResend = outdated.Contains(key) || HasNewInstructions(previous, task, delayChanged);
-            held = keepsRunning ? held.Add(key) : held.Remove(key);
+            delayedStops = keepsRunning ? delayedStops.Add(key) : delayedStops.Remove(key);
             if (task is null && sent is not null)
                 removed.Add(new TaskId(key));
             else if (StateToSend(task, keepsRunning) is { } desired && (desired != sent || mustResend))
                 put.Add(ForAgent(task!, desired) with { DefersSuspension = keepsRunning });
         }
-        var next = new AssignmentView(tasks, held) { Detection = detection, Format = state.Format };
+        var next = new AssignmentView(tasks, delayedStops) { Detection = detection, Format = state.Format };
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
 
         Assignment ForAgent(ServiceTask assigned, TaskState wanted)
         {
             var assignment = AssignedVolumes.AddTo(AssignmentOf(assigned, state, node), assigned, state);
             var mustStop = wanted < TaskState.Shutdown
-                && IsUnsupported(assigned, state, assignment.Restrictions, lacksTeams, lacksPods, lacksDrivers);
+                && IsUnsupported(assigned, state, assignment.Restrictions, lacksNamespaces, lacksPods, lacksDrivers);
             return assignment with { Desired = mustStop ? TaskState.Shutdown : wanted };
         }
     }
@@ -98,7 +98,7 @@ internal static class AssignmentDiff
         AssignmentView view, TaskMap tasks, ImmutableHashSet<string> outdated)
     {
         var changed = MapDifference.Between(view.Tasks, tasks).Select(change => change.Key);
-        var others = outdated.Union(view.Held);
+        var others = outdated.Union(view.DelayedStops);
         return others.IsEmpty ? changed : changed.Union(others).Order(StringComparer.Ordinal);
     }
 
@@ -108,9 +108,9 @@ internal static class AssignmentDiff
         || (delayChanged && task?.Suspension is not null);
 
     private static bool IsUnsupported(
-        ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool lacksTeams, bool lacksPods,
+        ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool lacksNamespaces, bool lacksPods,
         bool lacksDrivers) =>
-        (lacksTeams && NeedsIsolation(task, state.SpecOf(task), restrictions))
+        (lacksNamespaces && NeedsNamespaceSupport(task, state.SpecOf(task), restrictions))
         || (lacksPods && NeedsPods(task, state.SpecOf(task), state))
         || (lacksDrivers && NeedsSecretDrivers(task, state));
 
@@ -152,17 +152,17 @@ internal static class AssignmentDiff
 
     /// <summary>The desired state to send to the agent. Complete is sent as Running.</summary>
     /// <returns>null if the task is not sent</returns>
-    private static TaskState? StateToSend(ServiceTask? task, bool isHeld) => task switch
+    private static TaskState? StateToSend(ServiceTask? task, bool isStopDelayed) => task switch
     {
         null => null,
         _ when !IsAssigned(task) => null,
-        _ when isHeld || task.Desired == TaskState.Complete => TaskState.Running,
+        _ when isStopDelayed || task.Desired == TaskState.Complete => TaskState.Running,
         _ => task.Desired,
     };
 
     /// <summary>An agent downgraded to 0.2 after the placement would create the container with the default namespace's
     /// volumes and without its security settings. It ends the task instead, so that it is rescheduled.</summary>
-    private static bool NeedsIsolation(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
+    private static bool NeedsNamespaceSupport(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
@@ -178,7 +178,7 @@ internal static class AssignmentDiff
             option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option));
 
     private static bool NeedsPodsToStart(ServiceSpec spec, StateSnapshot state) =>
-        PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.UsesPodFields(state, spec.Template)
+        PodFeatures.FirstUsedBy(spec.Template) is not null || TemplatedFiles.UsesPodFields(state, spec.Template)
         || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
 
     /// <summary>Version 0.2 would wait forever for the values of driver secrets. A started task ends only if it has

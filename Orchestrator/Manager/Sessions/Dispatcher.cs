@@ -42,13 +42,13 @@ public sealed class Dispatcher
             AfterCheck = ct => Task.WhenAll(StandaloneAddresses.ReleaseLostAsync(ct), Clones.ClearExpiredAsync(ct)),
         };
         _dataPaths = new DataPathMonitor(context, _shared.Nodes);
-        Admission = new Admission(context, _shared.Nodes, logger);
+        Enrollment = new Admission(context, _shared.Nodes, logger);
         Logs = new LogBroker(context, sessions);
     }
 
     public LogBroker Logs { get; }
 
-    internal Admission Admission { get; }
+    internal Admission Enrollment { get; }
 
     internal StandaloneAddresses StandaloneAddresses { get; }
 
@@ -124,7 +124,7 @@ public sealed class Dispatcher
     {
         if (_shared.Sessions.Find(node) is { } session)
             _shared.Sessions.Remove(session, "the node is leaving");
-        await Admission.LeaveAsync(node, ct);
+        await Enrollment.LeaveAsync(node, ct);
     }
 
     private async Task WatchAsync(RouteTable before, CancellationToken ct)

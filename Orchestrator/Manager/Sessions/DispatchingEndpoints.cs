@@ -79,7 +79,7 @@ public static class DispatchingEndpoints
         await gate.ServeAsync(context, async (dispatcher, ct) =>
         {
             var request = await ReadAsync<JoinRequest>(context, MaxBodyBytes, ct);
-            dispatcher.Admission.RequireJoinToken(request.Token);
+            dispatcher.Enrollment.RequireJoinToken(request.Token);
             context.Features.Set(request);
         });
         return new Caller("joining node", AccessRole.JoiningNode);
@@ -88,14 +88,14 @@ public static class DispatchingEndpoints
     private static async Task JoinAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var request = context.Features.GetRequiredFeature<JoinRequest>();
-        await WriteAsync(context, await dispatcher.Admission.JoinAsync(request, ct), ct);
+        await WriteAsync(context, await dispatcher.Enrollment.JoinAsync(request, ct), ct);
     }
 
     private static async Task RenewAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         var peer = ClusterCall.PeerOf(context);
         var request = await ReadAsync<RenewRequest>(context, MaxBodyBytes, ct);
-        await WriteAsync(context, await dispatcher.Admission.RenewAsync(peer, request, ct), ct);
+        await WriteAsync(context, await dispatcher.Enrollment.RenewAsync(peer, request, ct), ct);
     }
 
     private static async Task LeaveAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
@@ -106,7 +106,7 @@ public static class DispatchingEndpoints
     }
 
     private static Task WithdrawAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct) =>
-        dispatcher.Admission.WithdrawAsync(ClusterCall.PeerOf(context).NodeId, ct);
+        dispatcher.Enrollment.WithdrawAsync(ClusterCall.PeerOf(context).NodeId, ct);
 
     private static async Task AttachAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
@@ -162,7 +162,7 @@ public static class DispatchingEndpoints
 
     private static async Task ManagerLogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
-        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
         var request = await ReadAsync<TaskLogsRequest>(context, MaxTaskLogsBytes, ct);
         var tasks = request.Nodes
             .SelectMany(node => node.Tasks, (node, task) => new { node.NodeId, task })
@@ -177,7 +177,7 @@ public static class DispatchingEndpoints
 
     private static async Task InviteAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
-        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
         var request = await ReadAsync<InviteRequest>(context, MaxBodyBytes, ct);
         var outcome = dispatcher.Invite(request.NodeId, request.Invitation);
         await WriteAsync(context, new InviteResponse { Outcome = outcome }, ct);
@@ -185,7 +185,7 @@ public static class DispatchingEndpoints
 
     private static Task UsageAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
-        dispatcher.Admission.RequireManager(ClusterCall.PeerOf(context));
+        dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
         return WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
     }
 

@@ -26,7 +26,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     public bool IsHeld(TaskId task)
     {
         lock (_gate)
-            return _held.ContainsKey(task) || _table?.Retains(task) == true;
+            return _held.ContainsKey(task) || _table?.ServesDuringHandover(task) == true;
     }
 
     /// <summary>Holds the stops that are new in the next table. Call it before sessions see that table.</summary>
@@ -81,11 +81,11 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         held.PendingNodes.RemoveWhere(node => TimeLeftFor(node, held) <= TimeSpan.Zero);
         if (held.PendingNodes.Count == 0)
             return true;
-        held.MinWait = clock.GetElapsedTime(held.Since) + held.PendingNodes.Min(node => TimeLeftFor(node, held));
+        held.NextCheckAfter = clock.GetElapsedTime(held.Since) + held.PendingNodes.Min(node => TimeLeftFor(node, held));
         return false;
     });
 
-    private TimeSpan TimeUntilCheck(HeldStop held) => held.MinWait - clock.GetElapsedTime(held.Since);
+    private TimeSpan TimeUntilCheck(HeldStop held) => held.NextCheckAfter - clock.GetElapsedTime(held.Since);
 
     /// <summary>The node's remaining time. Its own timeout does not run while it has no session.</summary>
     private TimeSpan TimeLeftFor(NodeId node, HeldStop held)
@@ -158,7 +158,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         public long Since => since;
 
         /// <summary>No node times out before this much time has elapsed; then each node's timeout is checked.</summary>
-        public TimeSpan MinWait { get; set; } = NodeTimeout;
+        public TimeSpan NextCheckAfter { get; set; } = NodeTimeout;
 
         public HashSet<NodeId> PendingNodes => awaited;
 

@@ -51,16 +51,16 @@ internal static class NodeLiveness
     private static readonly TimeSpan LocalNodeGrace = TimeSpan.FromMinutes(5);
 
     /// <summary>Restarts or extends the timeouts if missing heartbeats may be this manager's fault.</summary>
-    public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
+    public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
-        var awaitsFirstHeartbeat = beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace; // as on a busy host
+        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace; // as on a busy host
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
-        var isSlow = beats.LastSeen.TryGetValue(beats.LocalNodeId, out var own)
+        var isSlow = heartbeats.LastSeen.TryGetValue(heartbeats.LocalNodeId, out var own)
             && own.At + timeout <= now && now < own.At + Grace;
         return awaitsFirstHeartbeat || isSlow
-            ? beats with { ResumedAt = now }
-            : DetectPartition(state, beats, timeout, now);
+            ? heartbeats with { ResumedAt = now }
+            : DetectPartition(state, heartbeats, timeout, now);
     }
 
     /// <summary>
@@ -68,33 +68,33 @@ internal static class NodeLiveness
     /// manager: one of several would lose leadership. When a second node responds again, all timeouts restart.
     /// </summary>
     private static HeartbeatLog DetectPartition(
-        StateSnapshot state, HeartbeatLog beats, TimeSpan timeout, DateTimeOffset now)
+        StateSnapshot state, HeartbeatLog heartbeats, TimeSpan timeout, DateTimeOffset now)
     {
         var (responsive, overdue) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
-            if (beats.LastSeen.GetValueOrDefault(node.Key).HasClosed || !IsOverdue(timeout, node, beats, now))
+            if (heartbeats.LastSeen.GetValueOrDefault(node.Key).HasClosed || !IsOverdue(timeout, node, heartbeats, now))
                 responsive++;
             else
                 overdue++;
             if (responsive > 1)
-                return beats.MayBeIsolated ? beats with { MayBeIsolated = false, ResumedAt = now } : beats;
+                return heartbeats.MayBeIsolated ? heartbeats with { MayBeIsolated = false, ResumedAt = now } : heartbeats;
         }
-        return beats with { MayBeIsolated = beats.MayBeIsolated || overdue > 1 };
+        return heartbeats with { MayBeIsolated = heartbeats.MayBeIsolated || overdue > 1 };
     }
 
-    public static LivenessResult Evaluate(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
+    public static LivenessResult Evaluate(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
     {
-        var limits = state.HeartbeatTimeouts;
+        var timeouts = state.HeartbeatTimeouts;
         var suspects = ImmutableArray.CreateBuilder<NodeId>();
         var lost = ImmutableArray.CreateBuilder<NodeId>();
         var fenced = ImmutableArray.CreateBuilder<NodeId>();
         foreach (var node in state.Nodes.Values)
-            if (IsLost(node, beats, limits, now))
+            if (IsLost(node, heartbeats, timeouts, now))
                 lost.Add(node.Id);
-            else if (IsSuspect(node, beats, limits, now))
+            else if (IsSuspect(node, heartbeats, timeouts, now))
                 suspects.Add(node.Id);
-            else if (IsFenced(state, node, beats, now))
+            else if (IsFenced(state, node, heartbeats, now))
                 fenced.Add(node.Id);
         return new LivenessResult(suspects.ToImmutable(), lost.ToImmutable(), fenced.ToImmutable());
     }
@@ -103,12 +103,12 @@ internal static class NodeLiveness
     /// A node runs exclusive (at-most-once) tasks under a lease, which it may have renewed until its last heartbeat to
     /// any leader. It is fenced once that lease and the longest stop grace period of these tasks have elapsed.
     /// </summary>
-    public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog beats, DateTimeOffset now)
+    public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false }
             || !node.Description.Abilities.HasFlag(AgentAbilities.ProbesAndFencing))
             return false;
-        var lastContact = beats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : beats.StartedAt;
+        var lastContact = heartbeats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : heartbeats.StartedAt;
         var leaseEnd = lastContact + ExclusiveServices.Lease + ExclusiveServices.Margin;
         if (leaseEnd > now)
             return false;
@@ -121,31 +121,31 @@ internal static class NodeLiveness
     private static TimeSpan LongestGraceOf(StateSnapshot state, ServiceId service) => state.RevisionsOf(service)
         .Max(revision => revision.Spec.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
 
-    public static bool IsLost(Node node, HeartbeatLog beats, HeartbeatTimeouts limits, DateTimeOffset now)
+    public static bool IsLost(Node node, HeartbeatLog heartbeats, HeartbeatTimeouts timeouts, DateTimeOffset now)
     {
         if (node.IsDown)
             return false;
         // A closed session shows that the host is up, so its daemon gets the time for a restart.
-        var mayRestart = beats.LastSeen.TryGetValue(node.Key, out var last) && last.HasClosed
-            && limits.Down < Defaults.DaemonRestart;
-        var time = mayRestart ? Defaults.DaemonRestart : limits.Down;
-        if (node.Key == beats.LocalNodeId)
+        var mayRestart = heartbeats.LastSeen.TryGetValue(node.Key, out var last) && last.HasClosed
+            && timeouts.Down < Defaults.DaemonRestart;
+        var time = mayRestart ? Defaults.DaemonRestart : timeouts.Down;
+        if (node.Key == heartbeats.LocalNodeId)
             time += LocalNodeGrace;
-        return IsOverdue(beats.MayBeIsolated ? time + Grace : time, node, beats, now);
+        return IsOverdue(heartbeats.MayBeIsolated ? time + Grace : time, node, heartbeats, now);
     }
 
-    public static bool IsSuspect(Node node, HeartbeatLog beats, HeartbeatTimeouts limits, DateTimeOffset now) =>
-        node.IsReady && IsOverdue(limits.Suspect, node, beats, now);
+    public static bool IsSuspect(Node node, HeartbeatLog heartbeats, HeartbeatTimeouts timeouts, DateTimeOffset now) =>
+        node.IsReady && IsOverdue(timeouts.Suspect, node, heartbeats, now);
 
-    private static bool IsOverdue(TimeSpan time, Node node, HeartbeatLog beats, DateTimeOffset now)
+    private static bool IsOverdue(TimeSpan time, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
-        if (beats.LastSeen.TryGetValue(node.Key, out var last))
-            return last.At >= beats.ResumedAt
+        if (heartbeats.LastSeen.TryGetValue(node.Key, out var last))
+            return last.At >= heartbeats.ResumedAt
                 ? last.At + time <= now
-                : beats.ResumedAt + (time * FirstContactFactor) <= now;
-        var joinedLater = node.Status.Since > beats.StartedAt && !beats.InitialNodes.Contains(node.Key);
-        var waitingSince = joinedLater ? node.Status.Since : beats.StartedAt;
-        return (waitingSince > beats.ResumedAt ? waitingSince : beats.ResumedAt) + (time * FirstContactFactor) <= now;
+                : heartbeats.ResumedAt + (time * FirstContactFactor) <= now;
+        var joinedLater = node.Status.Since > heartbeats.StartedAt && !heartbeats.InitialNodes.Contains(node.Key);
+        var waitingSince = joinedLater ? node.Status.Since : heartbeats.StartedAt;
+        return (waitingSince > heartbeats.ResumedAt ? waitingSince : heartbeats.ResumedAt) + (time * FirstContactFactor) <= now;
     }
 }
 
@@ -171,33 +171,33 @@ internal sealed partial class LivenessLoop(
 
     public async Task RunAsync(CancellationToken ct)
     {
-        var beats = new HeartbeatLog(sessions.LastSeen, sessions.Now)
+        var heartbeats = new HeartbeatLog(sessions.LastSeen, sessions.Now)
         {
             InitialNodes = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
             LocalNodeId = context.Self,
         };
         // Each check uses the time at which it was due, so that a stall anywhere in the loop counts against no node.
         var now = sessions.Now;
-        for (var previous = Limits; ;)
+        for (var previous = Timeouts; ;)
         {
             var state = context.Store.Current;
             // Nodes use the old heartbeat period until they receive the new one.
-            if (Limits.Down < previous.Down)
-                beats = beats with { ResumedAt = sessions.Now };
-            previous = Limits;
-            beats = NodeLiveness.ExtendTimeouts(state, beats, now);
-            await ApplyAsync(NodeLiveness.Evaluate(state, beats, now), beats, ct);
+            if (Timeouts.Down < previous.Down)
+                heartbeats = heartbeats with { ResumedAt = sessions.Now };
+            previous = Timeouts;
+            heartbeats = NodeLiveness.ExtendTimeouts(state, heartbeats, now);
+            await ApplyAsync(NodeLiveness.Evaluate(state, heartbeats, now), heartbeats, ct);
             ForgetRemoved(state);
             await AfterCheck(ct);
-            (beats, now) = await WaitForNextCheckAsync(beats, now, ct);
+            (heartbeats, now) = await WaitForNextCheckAsync(heartbeats, now, ct);
         }
     }
 
     /// <returns>the log, with restarted timeouts if this manager may have stalled, and the next check's time</returns>
     private async Task<(HeartbeatLog, DateTimeOffset)> WaitForNextCheckAsync(
-        HeartbeatLog beats, DateTimeOffset lastCheck, CancellationToken ct)
+        HeartbeatLog heartbeats, DateTimeOffset lastCheck, CancellationToken ct)
     {
-        var (wasSingleNode, interval) = (IsSingleNode, Limits.Heartbeat / ChecksPerHeartbeat);
+        var (wasSingleNode, interval) = (IsSingleNode, Timeouts.Heartbeat / ChecksPerHeartbeat);
         var pause = wasSingleNode ? SingleNodePause : TimeSpan.FromTicks(Math.Min(interval.Ticks, MaxPause.Ticks));
         if (wasSingleNode)
             await _nodesChanged.WaitAsync(pause, ct);
@@ -205,21 +205,21 @@ internal sealed partial class LivenessLoop(
             await Task.Delay(pause, context.Time, ct);
         // A single node's wait may end early, and so hide a stall since another node joined.
         if (wasSingleNode && !IsSingleNode)
-            beats = beats with { ResumedAt = sessions.Now };
+            heartbeats = heartbeats with { ResumedAt = sessions.Now };
         var (due, wokeAt) = (lastCheck + pause, sessions.Now);
         var checkAt = wokeAt < due ? wokeAt : due;
         var lag = wokeAt - checkAt;
         sessions.DiscountStall(lag); // every check runs a little late, more so on a busy host
-        if (lag < Limits.Suspect)
-            return (beats, checkAt);
+        if (lag < Timeouts.Suspect)
+            return (heartbeats, checkAt);
         LogStalled(logger, lag.TotalSeconds);
-        return (beats with { ResumedAt = sessions.Now }, checkAt);
+        return (heartbeats with { ResumedAt = sessions.Now }, checkAt);
     }
 
-    private Task ApplyAsync(LivenessResult result, HeartbeatLog beats, CancellationToken ct) => Task.WhenAll([
-        .. result.Suspects.Select(node => SuspectAsync(node, beats, ct)),
-        .. result.Lost.Select(node => MarkDownAsync(node, beats, ct)),
-        .. result.Fenced.Select(node => FenceAsync(node, beats, ct)),
+    private Task ApplyAsync(LivenessResult result, HeartbeatLog heartbeats, CancellationToken ct) => Task.WhenAll([
+        .. result.Suspects.Select(node => SuspectAsync(node, heartbeats, ct)),
+        .. result.Lost.Select(node => MarkDownAsync(node, heartbeats, ct)),
+        .. result.Fenced.Select(node => FenceAsync(node, heartbeats, ct)),
     ]);
 
     private void ForgetRemoved(StateSnapshot state)
@@ -234,20 +234,20 @@ internal sealed partial class LivenessLoop(
         _lastChecked = removed.Length == 0 ? (state.Nodes, count) : default;
     }
 
-    private async Task SuspectAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
+    private async Task SuspectAsync(NodeId id, HeartbeatLog heartbeats, CancellationToken ct)
     {
         if (await TryMarkAsync(
-            id, node => NodeLiveness.IsSuspect(node, beats, Limits, sessions.Now), NodeChanges.Suspect, ct))
+            id, node => NodeLiveness.IsSuspect(node, heartbeats, Timeouts, sessions.Now), NodeChanges.Suspect, ct))
             LogSuspect(logger, id);
     }
 
-    private async Task MarkDownAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
+    private async Task MarkDownAsync(NodeId id, HeartbeatLog heartbeats, CancellationToken ct)
     {
         // Close the session first, so that a node that is still alive reconnects and becomes ready again.
         if (sessions.Find(id) is { } session)
             sessions.Remove(session, NodeChanges.HeartbeatFailure);
         if (await TryMarkAsync(
-            id, node => NodeLiveness.IsLost(node, beats, Limits, sessions.Now), NodeChanges.Lost, ct))
+            id, node => NodeLiveness.IsLost(node, heartbeats, Timeouts, sessions.Now), NodeChanges.Lost, ct))
             LogDown(logger, id);
     }
 
@@ -261,16 +261,16 @@ internal sealed partial class LivenessLoop(
                 : null,
             ct);
 
-    private Task<bool> FenceAsync(NodeId id, HeartbeatLog beats, CancellationToken ct) => TryChangeAsync(
+    private Task<bool> FenceAsync(NodeId id, HeartbeatLog heartbeats, CancellationToken ct) => TryChangeAsync(
         id,
-        node => NodeLiveness.IsFenced(context.Store.Current, node, beats, sessions.Now)
+        node => NodeLiveness.IsFenced(context.Store.Current, node, heartbeats, sessions.Now)
             ? node with { Status = node.Status.AsFenced(), Meta = node.Meta.Touched(context.Now) }
             : null,
         ct);
 
     private bool IsSingleNode => context.Store.Current.Nodes is { Count: 1 } nodes && nodes.ContainsKey(context.Self);
 
-    private HeartbeatTimeouts Limits => context.Store.Current.HeartbeatTimeouts;
+    private HeartbeatTimeouts Timeouts => context.Store.Current.HeartbeatTimeouts;
 
     private async Task<bool> TryChangeAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {

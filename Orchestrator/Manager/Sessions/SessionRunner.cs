@@ -76,7 +76,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                             context.Dispatch.Activate(service);
                     break;
                 case AgentStatusReport report:
-                    await AddAsync(report, ct);
+                    await StoreReportAsync(report, ct);
                     break;
             }
         }
@@ -84,7 +84,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     }
 
     /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
-    private async Task AddAsync(AgentStatusReport report, CancellationToken ct)
+    private async Task StoreReportAsync(AgentStatusReport report, CancellationToken ct)
     {
         var adding = context.StatusWriter.AddAsync(session, report, ct).AsTask();
         while (!adding.IsCompleted)

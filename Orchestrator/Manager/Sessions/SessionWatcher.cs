@@ -25,7 +25,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private ulong _setNumber;
 
     /// <summary>The inputs of the last write of the node, including the stored node from before that write.</summary>
-    private (Node? Row, NodeDescription? Description, int Format) _written;
+    private (Node? Row, NodeDescription? Description, int Format) _lastWrite;
 
     /// <summary>The settings that were sent last.</summary>
     public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
@@ -125,8 +125,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         var needsNumber = row is { Number: 0 } && description.Networking is not null
             && state.Format >= Formats.Networks;
         // Most wake-ups do not concern the stored node.
-        var isUnchanged = ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
-            && state.Format == _written.Format;
+        var isUnchanged = ReferenceEquals(row, _lastWrite.Row) && ReferenceEquals(description, _lastWrite.Description)
+            && state.Format == _lastWrite.Format;
         if (!needsNumber && isUnchanged)
             return;
         // A node that has missed its heartbeats stays suspect, although its session is open.
@@ -135,7 +135,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await (needsNumber
             ? context.Nodes.ChangeSerialAsync(session.Node, MarkConnected, ct)
             : context.Nodes.ChangeAsync(session.Node, MarkConnected, ct));
-        _written = (row, description, state.Format);
+        _lastWrite = (row, description, state.Format);
 
         Node? MarkConnected(Node node)
         {
@@ -176,7 +176,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
         var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.DelayedStops.IsHeld, lacksTeams: !Supports(AgentAbilities.Teams),
+            _view, state, session.Node, context.DelayedStops.IsHeld, lacksNamespaces: !Supports(AgentAbilities.Teams),
             lacksPods: !Supports(AgentAbilities.Pods), lacksDrivers: !Supports(AgentAbilities.SecretDrivers));
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)

@@ -60,7 +60,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
                 SetQueueGauge(_queue.Reader.Count);
                 if (batch.Any(IsLeaseRenewal))
                     await ConfirmLeadershipAsync(ct);
-                SendReceipts(batch);
+                Acknowledge(batch);
             }
         }
         finally
@@ -70,9 +70,9 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     }
 
     /// <summary>Acknowledges each session's last report, which covers its earlier ones.</summary>
-    private void SendReceipts(List<QueuedReport> batch)
+    private void Acknowledge(List<QueuedReport> batch)
     {
-        var acknowledged = batch.Where(item => !IsLeaseRenewal(item) || MayRenew(item.Session.Node));
+        var acknowledged = batch.Where(item => !IsLeaseRenewal(item) || MayRenewLease(item.Session.Node));
         foreach (var last in acknowledged.GroupBy(item => item.Session).Select(group => group.Last()))
             last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
     }
@@ -109,7 +109,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private static bool IsLeaseRenewal(QueuedReport item) => item.Report.Updates.IsEmpty;
 
     /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
-    private bool MayRenew(NodeId node) => context.Store.Current.Node(node) is { IsDown: false };
+    private bool MayRenewLease(NodeId node) => context.Store.Current.Node(node) is { IsDown: false };
 
     /// <summary>Needs a quorum. If the read barrier reveals a newer leader, this leadership is cancelled.</summary>
     private async Task ConfirmLeadershipAsync(CancellationToken ct)
@@ -228,7 +228,7 @@ internal static class StatusDecision
             var task = id.Value is null ? null : changed.GetValueOrDefault(id.Value) ?? state.Task(id);
             if (task is null || task.NodeId != report.Node)
                 continue;
-            var status = LeaderMinReady.Apply(state, task, Bounded(report.Update.Status, state.Format), now);
+            var status = LeaderMinReady.Apply(state, task, Sanitize(report.Update.Status, state.Format), now);
             // A task that ends before its min-ready period is confirmed fails the update, even if reported late.
             if (task.Status.AwaitsMinReady && status.State.IsTerminal())
                 status = status with { StoredMinReady = MinReadyKind.WithFallback };
@@ -263,9 +263,9 @@ internal static class StatusDecision
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
     /// <summary>Truncates long values, and clears the fields that the cluster's storage format version lacks.</summary>
-    private static TaskStatus Bounded(TaskStatus status, int format) => status with
+    private static TaskStatus Sanitize(TaskStatus status, int format) => status with
     {
-        Notice = format < Formats.Images ? "" : Bounded(status.Notice),
+        Notice = format < Formats.Images ? "" : Sanitize(status.Notice),
         Suspension = format < Formats.DataSafety || status.Suspension is not { } suspension
             ? null
             : suspension with { WasKilled = suspension.WasKilled && format >= Formats.Version05 },
@@ -274,10 +274,10 @@ internal static class StatusDecision
         Restarts = format < Formats.DataSafety ? 0 : status.Restarts,
         ImageVolumes = format < Formats.DataSafety || status.ImageVolumes.IsEmpty
             ? []
-            : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Bounded)],
-        Message = Bounded(status.Message),
-        Error = Bounded(status.Error),
-        StoredDetails = format < Formats.Version05 ? null : Bounded(status.StoredDetails),
+            : [.. status.ImageVolumes.Take(ImageVolumes.MaxPaths).Select(Sanitize)],
+        Message = Sanitize(status.Message),
+        Error = Sanitize(status.Error),
+        StoredDetails = format < Formats.Version05 ? null : Sanitize(status.StoredDetails),
         StoredMinReady =
             format < Formats.Version05 || !Enum.IsDefined(status.StoredMinReady) ? default : status.StoredMinReady,
         OutOfMemoryAt = format < Formats.Version05 ? null : status.OutOfMemoryAt,
@@ -287,7 +287,7 @@ internal static class StatusDecision
         Containers = format < Formats.Pods || status.Containers.IsEmpty ? [] :
         [
             .. status.Containers.Where(entry => Enum.IsDefined(entry.State)).Take(TaskContainers.MaxPodContainers)
-                .Select(entry => entry with { Name = Bounded(entry.Name), ContainerId = Bounded(entry.ContainerId) }),
+                .Select(entry => entry with { Name = Sanitize(entry.Name), ContainerId = Sanitize(entry.ContainerId) }),
         ],
         Detected = format < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
         {
@@ -296,16 +296,16 @@ internal static class StatusDecision
         },
     };
 
-    private static TaskError? Bounded(TaskError? details) => details is null ? null : details with
+    private static TaskError? Sanitize(TaskError? details) => details is null ? null : details with
     {
         Kind = Enum.IsDefined(details.Kind) ? details.Kind : TaskErrorKind.Other,
-        Container = Bounded(details.Container),
-        HostPath = Bounded(details.HostPath),
+        Container = Sanitize(details.Container),
+        HostPath = Sanitize(details.HostPath),
     };
 
     private static bool IsPort(int number) => number is > 0 and <= ushort.MaxValue;
 
-    private static string Bounded(string text)
+    private static string Sanitize(string text)
     {
         if (text.Length <= MaxTextLength)
             return text;

@@ -13,24 +13,24 @@ internal sealed class ResticSession(
     private readonly SemaphoreSlim _sending = new(1);
     private readonly Channel<ResticInput> _input = Channel.CreateBounded<ResticInput>(4);
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile ResticMeter _meter = new();
+    private volatile ResticMeter _progress = new();
 
     /// <summary>Completes, without an exception, when restic has exited.</summary>
     public Task Completion => _completed.Task;
 
     public void Cancel() => _cancellation.CancelSoon();
 
-    /// <param name="earlier">completes when the previous session of the same backup or restore has ended</param>
-    public async Task RunAsync(Task earlier, string home, string? searchPath, CancellationToken ct)
+    /// <param name="previousSession">completes when the previous session of the same backup or restore has ended</param>
+    public async Task RunAsync(Task previousSession, string home, string? searchPath, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, _cancellation.Token);
-        using var working = CancellationTokenSource.CreateLinkedTokenSource(lifetime.Token);
-        var (receiving, reporting) = (ReceiveAsync(lifetime.Token), ReportAsync(working.Token, lifetime.Token));
+        using var reportsStop = CancellationTokenSource.CreateLinkedTokenSource(lifetime.Token);
+        var (receiving, reporting) = (ReceiveAsync(lifetime.Token), ReportAsync(reportsStop.Token, lifetime.Token));
         try
         {
-            await earlier;
+            await previousSession;
             var result = await ResultAsync(home, searchPath, lifetime.Token);
-            await working.CancelAsync();
+            await reportsStop.CancelAsync();
             await reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _input.Writer.TryComplete();
             await SendAsync(new ResticReport { Result = result }, lifetime.Token);
@@ -56,11 +56,11 @@ internal sealed class ResticSession(
         try
         {
             // A version check has no stall limit of its own.
-            var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.Lease;
+            var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.HeartbeatTimeout;
             var program = ResticProgram.Find(searchPath);
             var process = new ResticProcess(program, request.Access, home, stallLimit, time);
             var repository = new ResticRepository(process, request, time);
-            _meter = process.Meter;
+            _progress = process.Meter;
             try
             {
                 return await ExecuteAsync(repository, program, ct);
@@ -176,10 +176,10 @@ internal sealed class ResticSession(
         int count;
         while ((count = await source.ReadAsync(buffer, ct)) > 0)
         {
-            _meter.Steps = _meter.BytesDone += count;
-            _meter.IsBlocked = true;
-            await SendAsync(new ResticReport { Data = buffer.AsMemory(0, count), BytesDone = _meter.BytesDone }, ct);
-            _meter.IsBlocked = false;
+            _progress.Steps = _progress.BytesDone += count;
+            _progress.IsBlocked = true;
+            await SendAsync(new ResticReport { Data = buffer.AsMemory(0, count), BytesDone = _progress.BytesDone }, ct);
+            _progress.IsBlocked = false;
         }
     }
 
@@ -189,7 +189,7 @@ internal sealed class ResticSession(
         {
             while (true)
             {
-                using var lease = new CancellationTokenSource(ResticStreamRequest.Lease, time);
+                using var lease = new CancellationTokenSource(ResticStreamRequest.HeartbeatTimeout, time);
                 using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Token);
                 if (await FrameStream.ReadFrameAsync<ResticInput>(
                     stream, ResticStreamRequest.MaxFrameBytes, linked.Token) is not { } frame)
@@ -212,7 +212,7 @@ internal sealed class ResticSession(
             await Task.Delay(ResticStreamRequest.HeartbeatInterval, time, stop);
             try
             {
-                await SendAsync(new ResticReport { BytesDone = _meter.BytesDone, BytesTotal = _meter.BytesTotal }, ct);
+                await SendAsync(new ResticReport { BytesDone = _progress.BytesDone, BytesTotal = _progress.BytesTotal }, ct);
             }
             catch (IOException)
             {

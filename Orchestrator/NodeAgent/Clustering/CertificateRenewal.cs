@@ -20,10 +20,10 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Joining.CertificateRenewal");
     private readonly JoinClient _client = new(agent.Clock);
-    private readonly Signal _settings = new(agent.Clock);
+    private readonly Signal _settingsChanged = new(agent.Clock);
 
     /// <summary>Call it when the session settings have changed.</summary>
-    public void Wake() => _settings.Set();
+    public void Wake() => _settingsChanged.Set();
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -33,11 +33,11 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
             var due = agent.Identity.Current.Validity.RenewAt(agent.Randomness.Next());
             due = due > earliest ? due : earliest;
             while (!IsDue(due) && IsUpToDate(agent.Identity.Current))
-                await _settings.WaitAsync(due - agent.Now < MaxWait ? due - agent.Now : MaxWait, ct);
+                await _settingsChanged.WaitAsync(due - agent.Now < MaxWait ? due - agent.Now : MaxWait, ct);
             for (var failures = 1; !await TryAsync(due, ct); failures++)
             {
                 var retry = IsDue(due) ? Retry : RoleRetry;
-                await _settings.WaitAsync(retry.Delay(failures, agent.Randomness.Next()), ct);
+                await _settingsChanged.WaitAsync(retry.Delay(failures, agent.Randomness.Next()), ct);
             }
             earliest = agent.Now + MinWait;
         }

@@ -24,7 +24,7 @@ public sealed class JoinClient(TimeProvider clock)
     /// <summary>Compares the manager's CA with the token's digest before any of the token's secret is sent.</summary>
     /// <param name="manager"><c>ip:port</c></param>
     public Task<NodeIdentity> JoinAsync(string manager, JoinToken token, JoiningHost host, CancellationToken ct) =>
-        TimedAsync(manager, async (address, timed) =>
+        CallLeaderAsync(manager, async (address, timed) =>
         {
             using var ca = await ClusterCa.FetchAsync(new Uri($"https://{address}"), token, timed);
             using var key = new KeyAndRequest();
@@ -44,7 +44,7 @@ public sealed class JoinClient(TimeProvider clock)
 
     /// <summary>Requests the next certificate, for a new key. The current one is valid until it expires.</summary>
     public Task<NodeIdentity> RenewAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
-        TimedAsync(manager, async (address, timed) =>
+        CallLeaderAsync(manager, async (address, timed) =>
         {
             using var key = new KeyAndRequest();
             var request = new RenewRequest { CertificateRequest = key.RequestPem };
@@ -55,7 +55,7 @@ public sealed class JoinClient(TimeProvider clock)
 
     /// <summary>Requests what the node missed of CA rotations. The caller must verify the response.</summary>
     internal Task<CatchUpResponse> CatchUpAsync(string manager, NodeIdentity identity, CancellationToken ct) =>
-        TimedAsync(manager, async (address, timed) =>
+        CallLeaderAsync(manager, async (address, timed) =>
         {
             var request = RecordSerializer.Serialize(new CatchUpRequest { Certificate = identity.CertificatePem });
             using var client = Client(address, ClusterConnector.Unverified());
@@ -86,7 +86,7 @@ public sealed class JoinClient(TimeProvider clock)
     /// <summary>Checks whether services use the volumes or images that a Docker request on this node names.</summary>
     public Task<EngineUse> ReadEngineUseAsync(
         string manager, LiveIdentity identity, EngineUseRequest request, CancellationToken ct) =>
-        TimedAsync(manager, async (address, timed) =>
+        CallLeaderAsync(manager, async (address, timed) =>
         {
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
             client.MaxResponseContentBufferSize = EngineUseRequest.MaxBytes;
@@ -100,7 +100,7 @@ public sealed class JoinClient(TimeProvider clock)
 
     private Task<T> CallAsync<T>(
         string path, string manager, LiveIdentity identity, byte[] body, Func<byte[], T> read, CancellationToken ct) =>
-        TimedAsync(manager, async (address, timed) =>
+        CallLeaderAsync(manager, async (address, timed) =>
         {
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
             return read(await PostAsync(client, path, body, timed));
@@ -131,7 +131,7 @@ public sealed class JoinClient(TimeProvider clock)
                 client.BaseAddress!.Authority, response, await response.Content.ReadAsStringAsync(ct));
     }
 
-    private async Task<T> TimedAsync<T>(
+    private async Task<T> CallLeaderAsync<T>(
         string manager, Func<string, CancellationToken, Task<T>> call, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(RequestTimeout, clock);

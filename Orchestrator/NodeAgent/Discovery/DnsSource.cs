@@ -19,7 +19,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
 
     public async Task<DiscoveredAddresses> ListAsync(CancellationToken ct)
     {
-        var targets = settings.Scheme == "dns" ? new DiscoveredAddresses(settings.Addresses) : await TargetsAsync(ct);
+        var targets = settings.Scheme == "dns" ? new DiscoveredAddresses(settings.Addresses) : await QuerySrvTargetsAsync(ct);
         var results = await Task.WhenAll(targets.Addresses.Select(target => TryResolveAsync(target, ct)));
         ImmutableArray<string> addresses =
             [.. results.SelectMany(result => result.Addresses).Distinct(StringComparer.Ordinal)];
@@ -54,7 +54,7 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
         : DedicatedThread.RunAsync(() => Dns.GetHostAddresses(host));
 
     /// <summary>Priorities and weights are ignored, because all targets are tried at once.</summary>
-    private async Task<DiscoveredAddresses> TargetsAsync(CancellationToken ct)
+    private async Task<DiscoveredAddresses> QuerySrvTargetsAsync(CancellationToken ct)
     {
         var lookup = _server ?? new DnsLookup(DnsServers.ReadFile("/etc/resolv.conf"), time);
         var records = await lookup.QueryAsync(settings.Location, DnsRecordType.Srv, ct);

@@ -17,7 +17,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A disk that is short of space may fill up or recover soon.</summary>
-    private static readonly TimeSpan ShortDiskInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LowDiskInterval = TimeSpan.FromSeconds(5);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.EngineMonitor");
     private readonly Signal _refresh = new(agent.Clock);
@@ -27,7 +27,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private volatile bool _isHostStopping;
     private bool _hasQueried;
     private long? _unavailableSince;
-    private NodeDescription _current = WithHost(
+    private NodeDescription _current = WithAgentSettings(
         new NodeDescription { Runtime = agent.Runtime.Kind, RuntimeError = "the runtime has not responded yet" },
         agent);
 
@@ -40,22 +40,22 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             _refresh.Set();
     }
 
-    public void OnNetworkingChanged() => TryReplace();
+    public void OnNetworkingChanged() => TryUpdateDescription();
 
-    public void OnPushedImagesChanged() => TryReplace();
+    public void OnPushedImagesChanged() => TryUpdateDescription();
 
     /// <param name="reason">empty without pressure</param>
     public void SetMemoryPressure(string reason)
     {
         _memoryPressure = reason;
-        TryReplace();
+        TryUpdateDescription();
     }
 
     /// <summary>From now on, managers of any version assign no tasks to the node.</summary>
     public void OnHostShutdown()
     {
         _isHostStopping = true;
-        TryReplace();
+        TryUpdateDescription();
     }
 
     /// <summary>The results are sent with the next inventory, which no longer lists the removed volumes.</summary>
@@ -73,7 +73,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         MeasureDisks();
         var isFirst = !_hasQueried;
         _hasQueried = true;
-        if (!TryReplace(after))
+        if (!TryUpdateDescription(after))
             return;
         if (after.RuntimeError.Length > 0)
             LogUnavailable(after.RuntimeError);
@@ -84,7 +84,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     }
 
     /// <returns>false if the description is unchanged</returns>
-    private bool TryReplace(NodeDescription? reported = null)
+    private bool TryUpdateDescription(NodeDescription? reported = null)
     {
         lock (_gate)
         {
@@ -114,7 +114,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         if (Current.RuntimeError.Length > 0)
             return RetryInterval;
         var isDiskShort = storage.Disks.Current is { Pressure.Length: > 0 } or { Full.Length: > 0 };
-        return isDiskShort ? ShortDiskInterval : agent.Options.DescribeInterval;
+        return isDiskShort ? LowDiskInterval : agent.Options.DescribeInterval;
     }
 
     private void MeasureDisks()
@@ -139,7 +139,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             if (agent.Options.FormerNodeIds is { IsEmpty: false } former)
                 reported = reported with { Volumes = (reported.Volumes ?? new()) with { FormerNodeIds = former } };
             var generic = reported.Resources.Generic.Union(agent.Options.GenericResources);
-            return WithHost(reported, agent) with { Resources = reported.Resources with { Generic = [.. generic] } };
+            return WithAgentSettings(reported, agent) with { Resources = reported.Resources with { Generic = [.. generic] } };
         }
         catch (RuntimeException e)
         {
@@ -151,7 +151,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     }
 
     /// <summary>Adds the agent's options, and its abilities: the feature flags that managers check.</summary>
-    private static NodeDescription WithHost(NodeDescription reported, AgentContext agent) => reported with
+    private static NodeDescription WithAgentSettings(NodeDescription reported, AgentContext agent) => reported with
     {
         Hostname = agent.Options.Hostname,
         EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),

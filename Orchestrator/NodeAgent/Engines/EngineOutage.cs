@@ -30,7 +30,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
         // A hung engine may yet start it beside its replacement, which is unsafe if it must never run twice.
-        if (mayStillStart && IsExclusive(task.Assignment))
+        if (mayStillStart && MustNotRunTwice(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);
     }
@@ -48,10 +48,10 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
                     : container),
             ],
         };
-        if (task.Pod?.Ending is { } ending)
-            return ending with
+        if (task.Pod?.Ending is { } savedFinalStatus)
+            return savedFinalStatus with
             {
-                Timestamp = now, Container = ending.Container ?? ended.Container, Containers = ended.Containers,
+                Timestamp = now, Container = savedFinalStatus.Container ?? ended.Container, Containers = ended.Containers,
             };
         if (task.Assignment.Desired >= TaskState.Shutdown)
             return ended;
@@ -79,6 +79,6 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
                 runner.Report(task, status);
     }
 
-    private static bool IsExclusive(Assignment task) =>
+    private static bool MustNotRunTwice(Assignment task) =>
         ServiceOptions.Exclusive.Read(task.ServiceLabels) || WritableMounts.NeedSingleWriter(task.Template, null);
 }

@@ -32,7 +32,7 @@ internal static class ListeningPorts
     private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
 
     /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
-    public static bool Has(int pid, IEnumerable<uint> ports, bool matchAny)
+    public static bool AreListening(int pid, IEnumerable<uint> ports, bool matchAny)
     {
         if (FindListening(pid) is not { } listening)
             return true;

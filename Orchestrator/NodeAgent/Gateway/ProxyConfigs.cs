@@ -26,7 +26,7 @@ internal static class ProxyConfigs
             .ToLookup(task => task.Service);
         return new ProxyConfig
         {
-            SourceAddress = OverlayAddresses.Hop4(view.Self),
+            SourceAddress = OverlayAddresses.NextHop4(view.Self),
             Settings = WithTrustedSources(view.Proxy ?? new ProxySettings()),
             Services =
             [
@@ -143,7 +143,7 @@ internal static class ProxyConfigs
             {
                 Subnets = network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6).RemoveAll(string.IsNullOrEmpty),
                 Namespace = network.Namespace,
-                Sites = network.Ingress ? [] : [.. sites[network.Id]],
+                ReachableServices = network.Ingress ? [] : [.. sites[network.Id]],
             }),
             new() { Subnets = [.. UplinkRange.All.Select(range => range.Block.ToString())], IsUplink = true },
         ];

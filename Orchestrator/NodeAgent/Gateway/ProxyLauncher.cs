@@ -16,7 +16,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     private readonly string _launchFile = Path.Combine(directory, "launch");
 
     /// <summary>Like a PID file: the proxy's PID (0 if none), a fingerprint of its settings, and failures.</summary>
-    private readonly string _recordFile = Path.Combine(directory, "current");
+    private readonly string _pidFile = Path.Combine(directory, "current");
 
     private readonly ReplacedLibraries _replacedLibraries = new(time);
 
@@ -37,7 +37,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     /// <exception cref="NetworkException">the daemon does not release the lock</exception>
     internal async Task RestartAsync(CancellationToken ct)
     {
-        if (ProxyProcesses.IsRunning(ProxyRecord.Load(_recordFile).Pid, directory))
+        if (ProxyProcesses.IsRunning(ProxyRecord.Load(_pidFile).Pid, directory))
             return;
         await using var fileLock = await LockAsync(ct);
         if (ProxyLaunch.Load(_launchFile) is { } launch)
@@ -52,7 +52,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
             return;
         await using var fileLock = await LockAsync(ct);
         File.Delete(_launchFile);
-        File.Delete(_recordFile);
+        File.Delete(_pidFile);
         var running = ProxyProcesses.In(directory);
         foreach (var pid in running)
             if (kills)
@@ -65,7 +65,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
 
     private async Task<ProxyRecord> StartIfNeededAsync(ProxyLaunch launch)
     {
-        var (stored, fingerprint) = (ProxyRecord.Load(_recordFile), launch.Fingerprint());
+        var (stored, fingerprint) = (ProxyRecord.Load(_pidFile), launch.Fingerprint());
         var record = stored.Pid == 0 || ProxyProcesses.IsRunning(stored.Pid, directory) ? stored : stored.Exited(Now);
         if (record.Pid != 0 && _replacedLibraries.AreUsedBy(record.Pid))
             record = record with { Fingerprint = "" }; // a shared library was updated, so force a replacement
@@ -74,7 +74,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
         else if (record.MayStart(Now))
         {
             // A proxy that cannot be recorded must not start, because every later check would start another one.
-            record.Save(_recordFile);
+            record.Save(_pidFile);
             stored = record;
             record = await StartAsync(launch, fingerprint, record);
         }
@@ -84,7 +84,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
             foreach (var pid in ProxyProcesses.In(directory).Remove(record.Pid))
                 DetachedProgram.Terminate(pid);
         if (record != stored)
-            record.Save(_recordFile);
+            record.Save(_pidFile);
         return record;
     }
 

@@ -22,7 +22,7 @@ internal sealed partial class ProxyReconciler(
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan LoadBalancerLimit = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan MaxLoadBalancerWait = TimeSpan.FromSeconds(45);
 
     private readonly string _directory = settings.ProxyDirectory;
     private readonly string _configFile = Path.Combine(settings.ProxyDirectory, ProxyFiles.Config);
@@ -74,7 +74,7 @@ internal sealed partial class ProxyReconciler(
     internal async Task LeaveLoadBalancersAsync(CancellationToken ct)
     {
         _isShuttingDown = true;
-        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < LoadBalancerLimit;)
+        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < MaxLoadBalancerWait;)
         {
             if (!Directory.Exists(_directory)
                 || !(await SendAsync(new ProxyRequest(), ct)).Any(report => report.AwaitsLoadBalancer))

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <param name="Error">empty unless the proxy needs the user's attention</param>
 internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan AttemptedAt, int Failures, string Error)
 {
-    private const int LoopFailures = 3;
+    private const int CrashLoopFailures = 3;
 
     /// <summary>One page, so that a write is atomic.</summary>
     private const int FileBytes = 4096;
@@ -22,10 +22,10 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
     internal static ProxyRecord None { get; } = new(0, "", TimeSpan.Zero, 0, "");
 
     internal bool MayStart(TimeSpan now) =>
-        Failures < LoopFailures || now - AttemptedAt >= Retry.Delay(Failures - LoopFailures + 1, 0);
+        Failures < CrashLoopFailures || now - AttemptedAt >= Retry.Delay(Failures - CrashLoopFailures + 1, 0);
 
     internal ProxyRecord Started(int pid, string fingerprint, TimeSpan now) =>
-        new(pid, fingerprint, now, Failures, Failures < LoopFailures ? "" : Error);
+        new(pid, fingerprint, now, Failures, Failures < CrashLoopFailures ? "" : Error);
 
     /// <summary>A proxy that was to be replaced stays the current one.</summary>
     internal ProxyRecord NotStarted(string reason, TimeSpan now) =>
@@ -38,7 +38,7 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
     {
         Pid = 0,
         Failures = Failures + 1,
-        Error = Failures + 1 < LoopFailures
+        Error = Failures + 1 < CrashLoopFailures
             ? Error
             : $"the proxy keeps exiting within {StableAfter.TotalSeconds} s of its start",
     };

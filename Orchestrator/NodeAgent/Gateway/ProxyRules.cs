@@ -32,7 +32,7 @@ internal static class ProxyRules
     internal const string MeshPort = "8003";
     internal const string Listeners = $"{HttpPort}, {HttpsPort}, {MeshPort}";
 
-    private static readonly ImmutableArray<string> Probe = ["unshare", "--net", "--", "nft", "-f", "-"];
+    private static readonly ImmutableArray<string> NftInTemporaryNamespace = ["unshare", "--net", "--", "nft", "-f", "-"];
 
     /// <summary>The gateway's TCP ports on the host. The HTTPS port stays free if no domain uses TLS.</summary>
     internal static ImmutableArray<uint> GatewayPorts(NetworkView view)
@@ -45,7 +45,7 @@ internal static class ProxyRules
     }
 
     /// <summary>The rules for one of the <see cref="GatewayPorts"/>. The interfaces <c>t*</c> lead to tasks.</summary>
-    internal static string Gateway(uint port, NetworkView view)
+    internal static string GatewayRules(uint port, NetworkView view)
     {
         var gateway = PlacementOf(view);
         var listener = port == gateway.HttpPort ? HttpPort : HttpsPort;
@@ -71,7 +71,7 @@ internal static class ProxyRules
     /// port is in TIME_WAIT. That socket then gets the rest of the handshake, and the new connection hangs.
     /// </remarks>
     /// <param name="ip"><c>ip</c> or <c>ip6</c></param>
-    internal static string Mesh(int port, string ip, bool hasSocketMatch)
+    internal static string MeshRules(int port, string ip, bool hasSocketMatch)
     {
         var router = ip == "ip" ? $"{OverlayAddresses.Router4}" : $"{OverlayAddresses.Router6}";
         var divert = $"dnat {To(ip, MeshPort)}\n";
@@ -85,10 +85,10 @@ internal static class ProxyRules
     /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
     /// <exception cref="NetworkException">the kernel refuses them</exception>
     internal static Task ProbeSocketMatchAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct) =>
-        programs.RunAsync("", Probe, $$"""
+        programs.RunAsync("", NftInTemporaryNamespace, $$"""
             table inet probe {
               chain balance { type nat hook prerouting priority dstnat;
-                {{Mesh(80, "ip", hasSocketMatch: true)}}{{(hasIpv6 ? Mesh(80, "ip6", hasSocketMatch: true) : "")}}
+                {{MeshRules(80, "ip", hasSocketMatch: true)}}{{(hasIpv6 ? MeshRules(80, "ip6", hasSocketMatch: true) : "")}}
               }
             }
 

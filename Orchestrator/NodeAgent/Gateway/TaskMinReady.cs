@@ -10,8 +10,8 @@ namespace Orchestrator.NodeAgent.Gateway;
 internal static class TaskMinReady
 {
     /// <param name="status">the newly observed status, which this method may hold back</param>
-    /// <param name="isChecked">the task has a health check or a readiness probe</param>
-    public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool isChecked, DateTimeOffset now)
+    /// <param name="hasProbe">the task has a health check or a readiness probe</param>
+    public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool hasProbe, DateTimeOffset now)
     {
         var previous = task.Status;
         var hasPassedPeriod = previous.State >= TaskState.Running && !previous.AwaitsMinReady;
@@ -23,7 +23,7 @@ internal static class TaskMinReady
         if (status.IsServing && (now >= since + period || wasClockSetBack))
             return status;
         var wasReportedAsRunning = previous.AwaitsMinReady; // which cannot be undone
-        if (wasReportedAsRunning || (task.Assignment.HasFallback && isChecked))
+        if (wasReportedAsRunning || (task.Assignment.HasFallback && hasProbe))
             return status with { Timestamp = since, StoredMinReady = MinReadyKind.WithFallback };
         return status with
         {
@@ -37,7 +37,7 @@ internal static class TaskMinReady
         status.MinReady == MinReadyKind.Node || status is { AwaitsMinReady: true, IsServing: true };
 
     /// <summary>Shortens the agent's wait for a task, so that it wakes up when the min-ready period ends.</summary>
-    public static Step Limit(TaskRecord task, Step step, DateTimeOffset now)
+    public static Step LimitWait(TaskRecord task, Step step, DateTimeOffset now)
     {
         if (task.Status.MinReady == MinReadyKind.None || step is not Step.Wait wait)
             return step;

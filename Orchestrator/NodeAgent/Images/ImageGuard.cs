@@ -14,11 +14,11 @@ internal sealed partial class ImageGuard(
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Images.ImageGuard");
     private readonly Signal _changed = new(agent.Clock);
-    private int _rounds;
+    private int _checksSinceChange;
 
     public void ImagesChanged()
     {
-        Volatile.Write(ref _rounds, 0);
+        Volatile.Write(ref _checksSinceChange, 0);
         _changed.Set();
     }
 
@@ -27,17 +27,17 @@ internal sealed partial class ImageGuard(
     {
         if (storage.Images is not { } images)
             return;
-        var mayHaveProtected = false; // protection may remain after the last pushed image is gone, and must be released
+        var mayHoldProtection = false; // protection may remain after the last pushed image is gone, and must be released
         while (true)
         {
-            if (images.Pushed.IsEmpty && !mayHaveProtected)
+            if (images.Pushed.IsEmpty && !mayHoldProtection)
             {
                 await _changed.WaitAsync(ct);
                 continue;
             }
-            await _changed.WaitAsync(Interval.Delay(Interlocked.Increment(ref _rounds), 0), ct);
+            await _changed.WaitAsync(Interval.Delay(Interlocked.Increment(ref _checksSinceChange), 0), ct);
             var hasSucceeded = await TryProtectAsync(images, ct);
-            mayHaveProtected = !hasSucceeded || !images.Pushed.IsEmpty;
+            mayHoldProtection = !hasSucceeded || !images.Pushed.IsEmpty;
         }
     }
 

@@ -9,11 +9,11 @@ public interface INodeNetwork
     /// <summary>The number of the last <see cref="NetworkSet"/> (update) applied with all earlier ones.</summary>
     ulong Applied { get; }
 
-    /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or <see cref="TakeDemand"/>.</summary>
+    /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or <see cref="TakeActivationRequests"/>.</summary>
     Action Changed { get; set; }
 
     /// <returns>the services that proxies have asked to scale up from zero since the last call</returns>
-    ImmutableArray<ServiceId> TakeDemand();
+    ImmutableArray<ServiceId> TakeActivationRequests();
 
     /// <summary>Accepts an update from the managers without blocking. A full update restarts the numbering.</summary>
     void Receive(NetworkSet set);

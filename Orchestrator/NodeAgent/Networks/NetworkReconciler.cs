@@ -54,7 +54,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private readonly NodeNetworkSettings _settings;
     private readonly ILogger _logger;
     private readonly HostFirewall _firewall;
-    private readonly PortGuard _guard;
+    private readonly PortGuard _portGuard;
     private readonly Router _router;
     private readonly Tunnel _tunnel;
     private readonly Uplink _uplink;
@@ -70,13 +70,13 @@ internal sealed partial class NetworkReconciler : IDisposable
     private readonly HashSet<string> _obsoleteChains = [];
 
     /// <summary>The router's current state; null if unknown.</summary>
-    private RouterState? _state;
+    private RouterState? _routerState;
 
     /// <summary>The last state that was fully applied; null if unknown.</summary>
     private volatile NetworkIntent? _applied;
 
     /// <summary>The last view for which conntrack entries were updated; null until this process has done so.</summary>
-    private NetworkView? _flowsView;
+    private NetworkView? _conntrackView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
     /// <summary>Incremented if the router or link is recreated, a network gains a subnet, or policies change.</summary>
@@ -97,7 +97,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         (_programs, _settings, _logger) = (programs, settings, logger);
         _firewall = new HostFirewall(programs, settings);
-        _guard = new PortGuard(settings.HostNetns);
+        _portGuard = new PortGuard(settings.HostNetns);
         _router = new Router(programs, settings, netns);
         _tunnel = new Tunnel(programs, settings);
         _uplink = new Uplink(programs, settings, netns.Path);
@@ -153,19 +153,19 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     /// <summary>Applies all routes and rules.</summary>
     /// <param name="fullCheck">also detect and repair external changes</param>
-    /// <param name="routed">called as soon as the router has the routes and rules, even if a later part fails</param>
+    /// <param name="onRouted">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
-    internal async Task ApplyAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
+    internal async Task ApplyAsync(NetworkIntent intent, bool fullCheck, Action onRouted, CancellationToken ct)
     {
         try
         {
             var repair = fullCheck && IsRepairDue(); // a repair starts many programs, so a full check may skip it
-            if (_state is null || repair || !SamePeers(_applied?.View, intent.View))
+            if (_routerState is null || repair || !SamePeers(_applied?.View, intent.View))
                 await EnsureRouterAsync(intent.View, ct);
             // Allow-lists come first, so that every caller that has a route is already listed.
-            await Policies.FilterAsync(intent, isUnknown: _state is null, ct);
+            await Policies.FilterAsync(intent, isUnknown: _routerState is null, ct);
             _hostPorts = _hostPorts.Next(intent.Published);
-            await RouteAsync(intent, fullCheck, routed, ct);
+            await RouteAsync(intent, fullCheck, onRouted, ct);
             await PublishAsync(intent, fullCheck, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
             await _uplink.ReleaseAsync(ct); // only now do the host's rules name the router's new addresses
@@ -182,7 +182,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
         catch
         {
-            (_state, _applied, _hostListing) = (null, null, "");
+            (_routerState, _applied, _hostListing) = (null, null, "");
             throw;
         }
     }
@@ -223,8 +223,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         if (!await _router.IsFreeAsync(ct))
             return;
-        (_state, _applied, _hostListing, _link) = (null, null, "", null);
-        _guard.Reserve([], refresh: false);
+        (_routerState, _applied, _hostListing, _link) = (null, null, "", null);
+        _portGuard.Reserve([], refresh: false);
         if (Directory.Exists(_settings.Directory))
             await _helper.StopAsync();
         await Proxy.RemoveAsync(ct);
@@ -241,7 +241,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     public void Dispose()
     {
-        _guard.Dispose();
+        _portGuard.Dispose();
         Connector.Dispose();
         Proxy.Dispose();
         _routingChanges.Dispose();
@@ -274,37 +274,37 @@ internal sealed partial class NetworkReconciler : IDisposable
         var link = new VxlanSpec(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
         // VXLAN and WireGuard may swap ports, so an outdated link is removed before the tunnel is configured.
-        var seen = await _router.ObserveAsync(ct);
-        var keepsLink = link.CanReuse(seen.VxlanAlias);
-        if (seen.VxlanAlias is not null && !keepsLink)
+        var observed = await _router.ObserveAsync(ct);
+        var keepsLink = link.CanReuse(observed.VxlanAlias);
+        if (observed.VxlanAlias is not null && !keepsLink)
         {
             await TryRemoveAsync(Nft, RouterRules.DropWithoutLink, ct);
             await _router.DeleteVxlanAsync(ct);
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
-        await EnsureUplinkAsync(seen, devices, ct);
+        await EnsureUplinkAsync(observed, devices, ct);
         if (!keepsLink)
             await _router.CreateVxlanAsync(link, ct);
-        else if (seen.VxlanAlias != $"{link}")
+        else if (observed.VxlanAlias != $"{link}")
             await _router.SetVxlanMtuAsync(link, ct);
-        if (!seen.Exists || !keepsLink)
-            (_state, _generation) = (null, _generation + 1); // all routes and rules must be applied again
-        if (!seen.Exists)
+        if (!observed.Exists || !keepsLink)
+            (_routerState, _generation) = (null, _generation + 1); // all routes and rules must be applied again
+        if (!observed.Exists)
             LogRouterCreated(_logger, _router.Netns);
-        else if (!seen.IsUp || string.IsNullOrEmpty(seen.VxlanAlias))
+        else if (!observed.IsUp || string.IsNullOrEmpty(observed.VxlanAlias))
             LogRouterRepaired(_logger);
         (_link, DeviceMtu) = (link, mtu);
     }
 
     /// <summary>Sets up the router and its uplink: the veth pair to the host, whose end there is sn0.</summary>
     private async Task EnsureUplinkAsync(
-        RouterObservation seen, ImmutableArray<HostDevice> devices, CancellationToken ct)
+        RouterObservation observed, ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
-        if (seen.IsUp && _link is not null)
+        if (observed.IsUp && _link is not null)
             await _router.RepairHostAsync(ct);
         else
-            await _router.EnsureAsync(seen.Exists, ct);
-        var uplink = seen.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
+            await _router.EnsureAsync(observed.Exists, ct);
+        var uplink = observed.Exists ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
         await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
     }
 
@@ -320,25 +320,25 @@ internal sealed partial class NetworkReconciler : IDisposable
         HostDevice.Read(await _programs.RunAsync(_settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
 
     /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
-    private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
+    private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action onRouted, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
         var wanted = RouterState.Of(intent.View, intent.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
-        var before = _state is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _state.Routes);
+        var before = _routerState is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _routerState.Routes);
         // Routes to removed tasks stay while their nodes may still redirect open connections to other tasks.
-        var redirected = wanted.KeepFormerRoutes(before.Routes);
-        var change = _state is null
+        var redirected = wanted.KeepRoutesToRemovedTasks(before.Routes);
+        var change = _routerState is null
             ? RouterChange.FromScratch(before.Chains, before.Routes, wanted)
-            : RouterChange.Between(_state, wanted);
-        await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
-        await RunAsync(["ip", "-batch", "-"], change.Routes, ct);
-        await RunAsync(Nft, change.Rules, ct);
+            : RouterChange.Between(_routerState, wanted);
+        await RunInRouterAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
+        await RunInRouterAsync(["ip", "-batch", "-"], change.Routes, ct);
+        await RunInRouterAsync(Nft, change.Rules, ct);
         Mesh = mesh;
-        routed();
+        onRouted();
         WriteDnsTable(intent);
         if (change.Cleanup.Length > 0)
             await TryRemoveAsync(["ip", "-force", "-batch", "-"], change.Cleanup, ct);
-        _state = wanted;
+        _routerState = wanted;
         _obsoleteChains.ExceptWith(wanted.Chains.Keys);
         _obsoleteChains.UnionWith(change.RemovedChains);
         await UpdateConntrackAsync(intent, wanted, redirected, fullCheck, ct);
@@ -349,12 +349,12 @@ internal sealed partial class NetworkReconciler : IDisposable
         NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected, bool fullCheck, CancellationToken ct)
     {
         await ResetStaleUdpFlowsAsync(intent.View, ct);
-        var primaries = PrimaryRoutes.Moved(_flowsView, intent.View);
+        var primaries = PrimaryRoutes.Moved(_conntrackView, intent.View);
         var mayHaveUnusedRoutes = fullCheck && redirected.Count > 0;
-        if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets || mayHaveUnusedRoutes)
+        if (HaveTasksStoppedServing(intent.View) || primaries.Count > 0 || _flows.HasPendingResets || mayHaveUnusedRoutes)
             await MoveClientsAsync(intent, state, redirected, primaries, ct);
         else
-            _flowsView = intent.View;
+            _conntrackView = intent.View;
     }
 
     private async Task DeleteObsoleteChainsAsync(CancellationToken ct)
@@ -367,13 +367,13 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>A steady UDP sender would keep reaching a service name's (Kubernetes Service's) old target.</summary>
     private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
-        if (ReferenceEquals(_flowsView?.Names, view.Names) && ReferenceEquals(_flowsView.Services, view.Services))
+        if (ReferenceEquals(_conntrackView?.Names, view.Names) && ReferenceEquals(_conntrackView.Services, view.Services))
             return;
-        var changed = AddressesOf((_flowsView ?? view).Names.Values
-            .Where(old => _flowsView is null || HasChanged(old, view.Names.GetValueOrDefault(old.Id)))
+        var changed = AddressesOf((_conntrackView ?? view).Names.Values
+            .Where(old => _conntrackView is null || HasTargetChanged(old, view.Names.GetValueOrDefault(old.Id)))
             .Select(name => name.Address).OfType<NetworkAddress>());
         // The pods of a Kubernetes workload keep running when it loses a published port.
-        var ports = (_flowsView ?? view).Services.Values
+        var ports = (_conntrackView ?? view).Services.Values
             .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
             .ToHashSet();
         if (changed.Count == 0 && ports.Count == 0)
@@ -389,14 +389,14 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
     }
 
-    private static bool HasChanged(RoutedName old, RoutedName? now) =>
+    private static bool HasTargetChanged(RoutedName old, RoutedName? now) =>
         now is null || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
         || !now.Spec.Ports.SequenceEqual(old.Spec.Ports);
 
     private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
         (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
 
-    private bool HaveTasksLeft(NetworkView view) => _flowsView is null || !_flowsView.Tasks.Values.All(task =>
+    private bool HaveTasksStoppedServing(NetworkView view) => _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
         view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
     /// <summary>Updates conntrack, so that clients without an established connection leave stopping tasks.</summary>
@@ -421,7 +421,7 @@ internal sealed partial class NetworkReconciler : IDisposable
                 await _flows.RefuseOthersAsync(family, primaries, ct);
                 unused.ExceptWith(await _flows.EndAsync(family, leaving, isToRemovedTask, redirected, ct));
             }
-            _flowsView = view;
+            _conntrackView = view;
         }
         catch (NetworkException e)
         {
@@ -435,7 +435,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private Func<Flow, bool> RemovedTaskFilter(
         NetworkIntent intent, HashSet<IPAddress> known, HashSet<IPAddress> redirected)
     {
-        var former = AddressesOf((_flowsView ?? intent.View).Tasks.Values.SelectMany(task => task.Addresses));
+        var former = AddressesOf((_conntrackView ?? intent.View).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected.Concat(_flows.ScheduledServers));
         // A previous daemon may have known other tasks in these subnets.
         var subnets = intent.Networks
@@ -456,7 +456,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
     {
         var published = PublishedPorts(intent.View);
-        var taken = _guard.Reserve(published, fullCheck);
+        var taken = _portGuard.Reserve(published, fullCheck);
         var resolverPorts = published.SelectMany(PortGuard.ResolverPortsOf).ToHashSet(); // left to the host's DNS
         LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
         TakenPorts =
@@ -469,9 +469,9 @@ internal sealed partial class NetworkReconciler : IDisposable
         var onOneAddress = _hostPorts.Ports.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key));
         var hasNamespaces =
             intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0);
-        var rules = HostRules.Text(
+        var rules = HostRules.Render(
             onAllAddresses, onOneAddress, excepted, _uplink.Range4, _uplink.Range6, hasNamespaces);
-        rules += HostRules.TrustedProxies(
+        rules += HostRules.RenderTrustedProxyRules(
             intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
         var areCurrent =
             rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing);
@@ -540,7 +540,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         _dnsTable = text;
     }
 
-    private async Task RunAsync(ImmutableArray<string> command, string input, CancellationToken ct)
+    private async Task RunInRouterAsync(ImmutableArray<string> command, string input, CancellationToken ct)
     {
         if (input.Length > 0)
             await _programs.RunAsync(_router.Netns, command, input, ct);

@@ -44,9 +44,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Signal _wakeMaintenance;
     private readonly Signal _skipDebounce;
     private readonly Signal _wakeProxy;
-    private readonly DemandWatch _demand;
+    private readonly DemandWatch _activationRequests;
     private readonly ViewFile _viewFile;
-    private readonly ClientNamespaces _namespaces;
+    private readonly ClientNamespaces _dnsClients;
     private readonly SemaphoreSlim _applyLock = new(1);
     private readonly SemaphoreSlim _maintenanceLock = new(1);
     private readonly Lock _gate = new();
@@ -72,9 +72,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _programs = new NetworkPrograms(time);
         (_wakeApply, _wakeMaintenance) = (new Signal(time), new Signal(time));
         (_skipDebounce, _wakeProxy) = (new Signal(time), new Signal(time));
-        _demand = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
+        _activationRequests = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
         _viewFile = new ViewFile(settings);
-        _namespaces = new ClientNamespaces(settings.NamesFile);
+        _dnsClients = new ClientNamespaces(settings.NamesFile);
         _description = new NodeNetworking
         {
             DataAddress = settings.DataAddress,
@@ -107,7 +107,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             else
                 LogSetMissing(_logger, set.AppliesTo, _desired.View.Version);
         }
-        if (_demand.IsUrgent)
+        if (_activationRequests.IsUrgent)
             _skipDebounce.Set();
         _wakeApply.Set();
     }
@@ -125,7 +125,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _wakeApply.Set();
     }
 
-    public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
+    public ImmutableArray<ServiceId> TakeActivationRequests() => _activationRequests.Take();
 
     public Task LeaveLoadBalancersAsync(CancellationToken ct) =>
         _reconciler?.Proxy.LeaveLoadBalancersAsync(ct) ?? Task.CompletedTask;
@@ -164,7 +164,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         await Task.WhenAny(loops);
         await stop.CancelAsync();
         await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.WhenAll([.. loops, _demand.WaitForEndAsync()]);
+        await Task.WhenAll([.. loops, _activationRequests.WaitForEndAsync()]);
     }
 
     /// <summary>Waits until <see cref="RunAsync"/> has put the host's stored key into <see cref="Description"/>. An
@@ -181,8 +181,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         if (task.Networks.All(network => network.Network.EngineDriver.Length > 0))
             return new PreparedNetworks([.. task.Networks.Select(_ => "")], "");
-        if (Description.Error is { Length: > 0 } problem)
-            throw new NetworkException(problem);
+        if (Description.Error is { Length: > 0 } hostError)
+            throw new NetworkException(hostError);
         var waiting = new WaitingTask(task.Task);
         lock (_gate)
         {
@@ -216,7 +216,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         var routed = Desired.View.Tasks.GetValueOrDefault(task.Value);
         if (routed is not { Nameservers.IsEmpty: true }
             && joins.FirstOrDefault(join => join.HasDefaultRoute) is { } main)
-            WrapDiskErrors(() => _namespaces.Add(task.Value, main.Address, pid));
+            WrapDiskErrors(() => _dnsClients.Add(task.Value, main.Address, pid));
     }
 
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
@@ -229,7 +229,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             var resolver = ResolvConfPath(task);
             if (File.Exists(resolver))
                 File.Delete(resolver);
-            _namespaces.Remove(task.Value);
+            _dnsClients.Remove(task.Value);
         });
         if (_reconciler is { } reconciler)
             await reconciler.Connector.LeaveAsync(task, ct);
@@ -248,7 +248,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             return;
         _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
         await _reconciler.RemoveAsync(ct);
-        WrapDiskErrors(_namespaces.Clear);
+        WrapDiskErrors(_dnsClients.Clear);
     }
 
     /// <summary>Diagnoses the tasks' connectivity. Read-only.</summary>
@@ -293,23 +293,23 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private async Task ApplyLoopAsync(CancellationToken ct)
     {
-        var (failures, isInitialized, problem, checkedAt) = (0, false, "", _time.GetTimestamp());
+        var (failures, isInitialized, hostError, checkedAt) = (0, false, "", _time.GetTimestamp());
         while (true)
         {
             try
             {
                 if (!isInitialized)
                 {
-                    problem = await TryInitializeAsync(ct);
-                    isInitialized = problem.Length == 0;
+                    hostError = await TryInitializeAsync(ct);
+                    isInitialized = hostError.Length == 0;
                 }
                 _keyChecked.TrySetResult();
                 var fullCheck = _time.GetElapsedTime(checkedAt) >= _settings.CheckInterval;
                 if (fullCheck)
                     checkedAt = _time.GetTimestamp();
-                if (fullCheck && problem.Length == 0)
+                if (fullCheck && hostError.Length == 0)
                     await UseSavedViewAsync(repairs: true, ct);
-                await ApplyDesiredAsync(problem, fullCheck, ct);
+                await ApplyDesiredAsync(hostError, fullCheck, ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -341,7 +341,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         lock (_gate)
             proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Version > 0;
         await proxy.ApplyAsync(routed.Desired, ct);
-        await _demand.ConnectAsync(proxy.QueueingProxies, ct);
+        await _activationRequests.ConnectAsync(proxy.QueueingProxies, ct);
         if (!ReferenceEquals(meshBefore, proxy.Mesh)) // the apply loop depends on the proxy's routing mesh state
         {
             _skipDebounce.Set();
@@ -445,8 +445,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <returns>why this host cannot run networks; empty on success</returns>
     private async Task<string> TryInitializeAsync(CancellationToken ct)
     {
-        if (await NetworkSupport.CheckAsync(_programs, ct) is { Length: > 0 } problem)
-            return problem;
+        if (await NetworkSupport.CheckAsync(_programs, ct) is { Length: > 0 } hostError)
+            return hostError;
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             UpdateDescription(before => before with { PublicKey = key });
         await UseSavedViewAsync(repairs: false, ct);
@@ -471,7 +471,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         && (await _programs.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
-    private async Task ApplyDesiredAsync(string problem, bool fullCheck, CancellationToken ct)
+    private async Task ApplyDesiredAsync(string hostError, bool fullCheck, CancellationToken ct)
     {
         using var permit = await _applyLock.AcquireAsync(ct);
         NetworkIntent desired;
@@ -483,13 +483,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         if (_removed || desired.View.Self == 0)
             return;
         // The files show that an earlier daemon has left a router, whose addresses may have to change.
-        var applies = problem.Length == 0 && (desired.NeedsRouter || _reconciler is not null || HasEarlierFiles());
+        var applies = hostError.Length == 0 && (desired.NeedsRouter || _reconciler is not null || HasFilesOfEarlierDaemon());
         if (applies)
             await ProgramKernelAsync(desired, fullCheck, ct);
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
         var isAcknowledged = !applies && Acknowledge(desired.View.Version, fullSyncs);
-        CompleteWaiting(problem, desired, waiting);
-        var isReported = ReportError(problem.Length > 0 ? problem : _joinError);
+        CompleteWaiting(hostError, desired, waiting);
+        var isReported = ReportError(hostError.Length > 0 ? hostError : _joinError);
         if (isAcknowledged && !isReported)
             Changed();
         if (applies)
@@ -507,7 +507,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _wakeMaintenance.Set();
     }
 
-    private bool HasEarlierFiles() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
+    private bool HasFilesOfEarlierDaemon() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
 
     private void PassToProxy(RoutedState routed)
     {
@@ -527,11 +527,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void CompleteWaiting(string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
+    private void CompleteWaiting(string hostError, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var task in waiting)
-            if (problem.Length > 0)
-                task.Done.TrySetException(new NetworkException(problem));
+            if (hostError.Length > 0)
+                task.Done.TrySetException(new NetworkException(hostError));
             else if (_reconciler is { IsMaintained: true } reconciler
                 && ProxyConfigs.IsMeshReady(desired, reconciler.Mesh, task.Task))
                 task.Done.TrySetResult(reconciler.Mtu);

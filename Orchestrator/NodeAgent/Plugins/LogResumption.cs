@@ -11,7 +11,7 @@ internal sealed class LogResumption(SinkPosition? from)
     /// <summary>How far the timestamps of stdout and stderr may be out of order.</summary>
     private static readonly TimeSpan Skew = TimeSpan.FromSeconds(1);
 
-    private readonly SinkPosition?[] _last = new SinkPosition?[(int)LogStream.System + 1];
+    private readonly SinkPosition?[] _lastByStream = new SinkPosition?[(int)LogStream.System + 1];
     private bool _isFirst = true;
 
     /// <summary>Where to start reading: early enough to see the saved line again.</summary>
@@ -21,9 +21,9 @@ internal sealed class LogResumption(SinkPosition? from)
 
     /// <param name="followsGap">the saved line has been rotated away, and perhaps later ones</param>
     /// <returns>the line's position; null if the line is not after <c>from</c></returns>
-    public SinkPosition? Take(LogLine line, out bool followsGap)
+    public SinkPosition? PositionIfNew(LogLine line, out bool followsGap)
     {
-        var position = Advance(line);
+        var position = NextPosition(line);
         var startsAfterSaved = _isFirst && line.Timestamp > from?.Time;
         _isFirst = false;
         if (!IsSeeking)
@@ -38,12 +38,12 @@ internal sealed class LogResumption(SinkPosition? from)
         return followsGap ? position : null;
     }
 
-    private SinkPosition Advance(LogLine line)
+    private SinkPosition NextPosition(LogLine line)
     {
-        var previous = _last[(int)line.Stream];
+        var previous = _lastByStream[(int)line.Stream];
         var number = previous is not null && previous.Time == line.Timestamp ? previous.Number + 1 : 1;
         var position = new SinkPosition { Time = line.Timestamp, Stream = line.Stream, Number = number };
-        _last[(int)line.Stream] = position;
+        _lastByStream[(int)line.Stream] = position;
         return position;
     }
 }

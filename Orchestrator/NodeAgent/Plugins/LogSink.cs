@@ -77,10 +77,10 @@ internal sealed class LogSink(
 
     private async Task ScanAsync(CancellationToken ct)
     {
-        var phases = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (container, phase) in tasks().SelectMany(SinkContainer.Of))
+        var states = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (container, state) in tasks().SelectMany(SinkContainer.Of))
         {
-            phases[container.Id] = phase;
+            states[container.Id] = state;
             if (_runs.ContainsKey(container.Id))
                 continue;
             Add(container);
@@ -91,15 +91,15 @@ internal sealed class LogSink(
         {
             await run.Work;
             // A finished reader restarts when its container's state changes, or on every scan once its task is gone.
-            var phase = phases.GetValueOrDefault(id);
-            if (run.Reader.IsRemoved && phase is null)
+            var state = states.GetValueOrDefault(id);
+            if (run.Reader.IsRemoved && state is null)
             {
                 // Through the queue, so that it follows the container's last lines.
-                if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Container, null) { IsRemoved = true }))
+                if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Container, null) { IsContainerRemoved = true }))
                     _runs.Remove(id);
             }
-            else if ((phase is null || phase != run.Phase) && starts++ < MaxStartsPerScan)
-                _runs[id] = run with { Phase = phase, Work = run.Reader.RunAsync(ct) };
+            else if ((state is null || state != run.ContainerState) && starts++ < MaxStartsPerScan)
+                _runs[id] = run with { ContainerState = state, Work = run.Reader.RunAsync(ct) };
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class LogSink(
                     await Task.Delay(Retries.Delay(failures, random: 0), clock, ct);
             }
             foreach (var entry in batch.Entries)
-                if (entry.IsRemoved)
+                if (entry.IsContainerRemoved)
                     progress.Remove(entry.Container);
                 else
                     progress.Put(entry.Container);
@@ -142,6 +142,6 @@ internal sealed class LogSink(
         return batch;
     }
 
-    /// <param name="Phase">when the work began; a change may mean new log lines</param>
-    private sealed record ReaderRun(SinkReader Reader, string? Phase, Task Work);
+    /// <param name="ContainerState">when the work began; a change may mean new log lines</param>
+    private sealed record ReaderRun(SinkReader Reader, string? ContainerState, Task Work);
 }

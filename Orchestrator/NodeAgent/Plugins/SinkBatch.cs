@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// <param name="Line">on the <c>System</c> stream, a notice of lost lines (gap); null to record only a position</param>
 internal sealed record SinkEntry(SinkContainer Container, LogLine? Line)
 {
-    public bool IsRemoved { get; init; }
+    public bool IsContainerRemoved { get; init; }
 }
 
 /// <summary>The lines of one request to a log sink.</summary>

@@ -14,7 +14,7 @@ internal sealed class SinkReader(
     TimeProvider clock)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan UnreadableLogDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan InspectTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>A reader that has waited longer than this for the queue is late.</summary>
@@ -24,7 +24,7 @@ internal sealed class SinkReader(
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(500);
 
     private SinkContainer _container = saved;
-    private bool _wasRunning;
+    private bool _wasRunningAtOpen;
 
     /// <summary>The position of the runtime's last system message, to skip its repetition after a reopen.</summary>
     private SinkContainer? _atSystemMessage;
@@ -57,9 +57,9 @@ internal sealed class SinkReader(
             catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
             {
                 await AbandonLogAsync($"the log cannot be read: {e.Message}", ct);
-                if (!_wasRunning)
+                if (!_wasRunningAtOpen)
                     return;
-                await Task.Delay(RefusalDelay, clock, ct);
+                await Task.Delay(UnreadableLogDelay, clock, ct);
             }
             catch (Exception e) when (e is RuntimeException or IOException or HttpRequestException)
             {
@@ -73,7 +73,7 @@ internal sealed class SinkReader(
     private async Task<bool> TryFinishAsync(CancellationToken ct)
     {
         var container = await InspectAsync(ct);
-        _wasRunning = container?.State == ContainerState.Running;
+        _wasRunningAtOpen = container?.State == ContainerState.Running;
         if (container is null)
             return await FinishRemovedAsync(ct);
         var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
@@ -86,7 +86,7 @@ internal sealed class SinkReader(
             return await FinishRemovedAsync(ct);
         }
         // A log that was opened before the exit may have gained files that a late reader has not seen.
-        if (end == ReadEnd.Late && _wasRunning)
+        if (end == ReadEnd.Late && _wasRunningAtOpen)
             return false;
         await SetCompleteAsync(true, ct);
         return current.State != ContainerState.Running;
@@ -142,14 +142,14 @@ internal sealed class SinkReader(
                     return ReadEnd.Reopen;
                 isRemoved = true; // the open files are all that is left
             }
-            if (_wasRunning)
+            if (_wasRunningAtOpen)
                 await SetCompleteAsync(false, ct);
-            if (resumption.Take(line, out var followsGap) is not { } position)
+            if (resumption.PositionIfNew(line, out var followsGap) is not { } position)
                 continue;
             var waited = await QueueLineAsync(line, position, followsGap, ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
             paused = isCaughtUp ? TimeSpan.Zero : paused + waited;
-            if (IsLate() && _wasRunning && !isRemoved)
+            if (IsLate() && _wasRunningAtOpen && !isRemoved)
                 idle.CancelAfter(IdleTimeout);
         }
         return isRemoved || IsLate() ? ReadEnd.Late : ReadEnd.Complete;

@@ -122,23 +122,23 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     private async Task<bool> PollStartupAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
-        var (tracker, countedAt, errors) = (new HealthTracker(probe.Timing, run.StartedAt), agent.Now, 0);
+        var (tracker, lastCountedAt, unrunnableCount) = (new HealthTracker(probe.Timing, run.StartedAt), agent.Now, 0);
         while (true)
         {
             var result = await run.Probe(probe);
             if (result.IsSuccess == true)
                 return true;
-            if (result.IsSuccess is null && ++errors == probe.Timing.Retries)
+            if (result.IsSuccess is null && ++unrunnableCount == probe.Timing.Retries)
                 report(new ProbeChange(
                     ServiceOptions.Readiness, $"the startup probe could not be run: {result.Reason}"));
-            if (result.IsSuccess == false && agent.Now - countedAt >= probe.Timing.Interval)
-                (tracker, countedAt) = (tracker.After(false, agent.Now), agent.Now);
+            if (result.IsSuccess == false && agent.Now - lastCountedAt >= probe.Timing.Interval)
+                (tracker, lastCountedAt) = (tracker.After(false, agent.Now), agent.Now);
             if (tracker.Health == ContainerHealth.Unhealthy)
             {
                 report(new ProbeChange(ServiceOptions.Liveness, $"the startup probe did not succeed: {result.Reason}"));
                 return false;
             }
-            var due = probe.Timing.Interval - (agent.Now - countedAt);
+            var due = probe.Timing.Interval - (agent.Now - lastCountedAt);
             var pause = FastIntervalOf(probe, agent.Now - run.StartedAt, run.ActivationWindow);
             await LongDelay.DelayAsync(due > TimeSpan.Zero ? Min(due, pause) : pause, agent.Clock, ct);
         }
@@ -155,7 +155,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
         var tracker = new HealthTracker(probe.Timing, run.StartedAt) { RequiredSuccesses = probe.Successes };
-        var (last, errors) = (new LastReport("", agent.Now, ReasonDelay), 0);
+        var (last, unrunnableCount) = (new LastReport("", agent.Now, ReasonDelay), 0);
         for (var probesAtOnce = kind == ServiceOptions.Readiness; ; probesAtOnce = false)
         {
             if (!probesAtOnce)
@@ -164,7 +164,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             if (result.IsSuccess is not { } isSuccess)
             {
                 // Report why the task does not become ready. A task that is ready or live keeps its status.
-                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded && ++errors == probe.Timing.Retries)
+                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded && ++unrunnableCount == probe.Timing.Retries)
                     report(new ProbeChange(kind, $"the probe could not be run: {result.Reason}"));
                 continue;
             }

@@ -39,7 +39,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
         if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
             return false;
-        var removed = outdated.ExceptBy(entries.Select(KeyOf), KeyOf).Reverse().ToList(); // files before their folder
+        var removed = outdated.ExceptBy(entries.Select(KindAndPathOf), KindAndPathOf).Reverse().ToList(); // files before their folder
         if (removed.Exists(entry => Mounted.Contains(entry.Name)))
             return false;
         WriteManifest(writer, Incomplete, present.Concat(entries));
@@ -56,10 +56,10 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         var isComplete = true;
         foreach (var entry in removed)
             isComplete &= writer.TryDelete(entry);
-        var replaced = outdated.ToDictionary(KeyOf);
+        var replaced = outdated.ToDictionary(KindAndPathOf);
         foreach (var entry in entries.ExceptBy(present.Select(VersionOf), VersionOf))
         {
-            var old = replaced.GetValueOrDefault(KeyOf(entry));
+            var old = replaced.GetValueOrDefault(KindAndPathOf(entry));
             if (entry.Kind == BundleKind.Folder)
                 writer.Write(entry);
             else if (old is { Kind: BundleKind.Regular } && Mounted.Contains(old.Name))
@@ -70,7 +70,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         return isComplete;
     }
 
-    private static string KeyOf(BundleEntry entry) => $"{(int)entry.Kind}/{entry.Name}";
+    private static string KindAndPathOf(BundleEntry entry) => $"{(int)entry.Kind}/{entry.Name}";
 
     /// <summary>Differs if an entry's kind, path, content or mode does.</summary>
     private static string VersionOf(BundleEntry entry) => $"{Fingerprint(entry)}{(int)entry.Mode}";

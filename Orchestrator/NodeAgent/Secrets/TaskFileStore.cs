@@ -24,7 +24,7 @@ internal sealed class TaskFileStore(string root)
 
     private const string StagingSuffix = ".new";
     private const string AccountSuffix = ".account";
-    private const string ProvidedSuffix = ".provided";
+    private const string PluginSecretsSuffix = ".provided";
     private const string UploadsSuffix = ".uploads";
     private const string ProgramSuffix = ".program";
 
@@ -37,7 +37,7 @@ internal sealed class TaskFileStore(string root)
     private TaskTokenSet _tokens = new();
 
     /// <summary>Why tasks lack the values of secrets with a driver.</summary>
-    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)> _failures =
+    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)> _pluginFailures =
         new();
 
     public bool IsAvailable => root.Length > 0;
@@ -56,19 +56,19 @@ internal sealed class TaskFileStore(string root)
         var key = (value.TaskId, value.Id);
         if (value.Data.IsEmpty || !IsAvailable)
         {
-            _failures[key] = (RuntimeFailure.Pending, value.Error);
+            _pluginFailures[key] = (RuntimeFailure.Pending, value.Error);
             return;
         }
         lock (_lock)
             try
             {
                 CreateRoot();
-                ProvidedOf(value.TaskId).Add(value.Id, value.Data);
-                _failures.TryRemove(key, out _);
+                PluginSecretsOf(value.TaskId).Add(value.Id, value.Data);
+                _pluginFailures.TryRemove(key, out _);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                _failures[key] = (RuntimeFailure.Rejected, e.Message);
+                _pluginFailures[key] = (RuntimeFailure.Rejected, e.Message);
             }
     }
 
@@ -232,7 +232,7 @@ internal sealed class TaskFileStore(string root)
         var hasFiles = !container.Secrets.Concat(container.Configs).All(file => file.IsVariable() || file.IsUpload());
         var lacksUploads = container.HasUploads() && !UploadsOf(task, container, nameInPod).Exists;
         var lacksFiles = hasFiles && !Directory.Exists(FolderOf(task, nameInPod));
-        if (lacksFiles || lacksUploads || container.Secrets.Any(secret => LacksProvidedValue(task, secret)))
+        if (lacksFiles || lacksUploads || container.Secrets.Any(secret => LacksPluginSecret(task, secret)))
             throw Lost("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
@@ -250,14 +250,14 @@ internal sealed class TaskFileStore(string root)
             Remove(owner => !kept.Contains(owner));
     }
 
-    private bool LacksProvidedValue(TaskId task, FileReference secret) =>
+    private bool LacksPluginSecret(TaskId task, FileReference secret) =>
         Volatile.Read(ref _received).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
-        && !ProvidedOf(task).Has(secret.Id);
+        && !PluginSecretsOf(task).Has(secret.Id);
 
     private void Remove(Func<TaskId, bool> hasEnded)
     {
-        foreach (var key in _failures.Keys.Where(key => hasEnded(key.Task)))
-            _failures.TryRemove(key, out _);
+        foreach (var key in _pluginFailures.Keys.Where(key => hasEnded(key.Task)))
+            _pluginFailures.TryRemove(key, out _);
         lock (_lock)
         {
             if (!Directory.Exists(root))
@@ -304,7 +304,7 @@ internal sealed class TaskFileStore(string root)
 
     private string AccountFolderOf(TaskId task) => FolderOf(task) + AccountSuffix;
 
-    private PluginSecrets ProvidedOf(TaskId task) => new(FolderOf(task) + ProvidedSuffix);
+    private PluginSecrets PluginSecretsOf(TaskId task) => new(FolderOf(task) + PluginSecretsSuffix);
 
     private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', NameSeparator)[0]);
 
@@ -319,14 +319,14 @@ internal sealed class TaskFileStore(string root)
     [
         .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
         {
-            Content = file.Content with { Data = ProvidedOf(task).Find(file.Content.Id) ?? throw Missing(task, file) },
+            Content = file.Content with { Data = PluginSecretsOf(task).Find(file.Content.Id) ?? throw Missing(task, file) },
         }),
     ];
 
     private RuntimeException Missing(TaskId task, ReceivedFile file)
     {
         var subject = $"secret {file.Reference.Name} from plugin {file.Content.Driver}";
-        if (!_failures.TryGetValue((task, file.Content.Id), out var failure))
+        if (!_pluginFailures.TryGetValue((task, file.Content.Id), out var failure))
             return new(RuntimeFailure.Pending, $"waiting for {subject}");
         if (failure.Kind == RuntimeFailure.Pending)
             return new(failure.Kind, $"waiting for {subject}: {failure.Text}");

@@ -40,10 +40,10 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
     /// <summary>The read-only mounts.</summary>
     public TaskFolder Mounts() => new TaskFolder(path, [], [])
     {
-        Uploads = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(Hosted)],
+        Uploads = [.. Secrets.Where(secret => container.VolumeFor(secret) is null).Select(MountOf)],
     }.DetectNoExec();
 
-    private MountedFile Hosted(FileReference secret)
+    private MountedFile MountOf(FileReference secret)
     {
         var root = Path.Join(path, NameOf(secret));
         var program = EntriesOf(secret).Find(

@@ -15,7 +15,7 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// A bidirectional stream to one manager, on which the agent receives assignments, and sends statuses and heartbeats.
 /// Exclusive tasks (never two per slot) need a lease from the leader, without which the node fences (stops) them.
 /// </summary>
-internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan ping)
+internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan pingInterval)
 {
     /// <summary>From the connection to the manager's first frame.</summary>
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
@@ -24,7 +24,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private readonly TaskCompletionSource<ulong> _term = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // The versions of the last applied assignment set and network set; 0 for none.
-    private ulong _version;
+    private ulong _assignmentVersion;
     private ulong _networkVersion;
 
     /// <summary>Whether this leader accepts usage reports. The cached settings may be an earlier leader's.</summary>
@@ -88,10 +88,10 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         if (await ReadAsync(stream, ct) is not SessionSettings settings)
             throw new SessionException("the manager's first frame does not contain the session settings");
-        if (context.Roster.IsStale(settings))
+        if (context.Managers.IsStale(settings))
             throw new SessionException($"the manager was leader in term {settings.Term}, but this node knows a leader "
-                + $"in term {context.Roster.Settings.Term}") { Leader = "" };
-        context.Roster.RecordSuccess();
+                + $"in term {context.Managers.Settings.Term}") { Leader = "" };
+        context.Managers.RecordSuccess();
         context.Status.Connected();
         Apply(settings);
         if (settings.Term > 0)
@@ -128,7 +128,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 case StatusReceipt receipt:
                     context.Outbox.Acknowledge(receipt.Number);
                     if (context.Lease.Acknowledge(receipt.Number))
-                        context.Fence.Release();
+                        context.Fence.StartHeldTasks();
                     break;
                 case StreamInvitation invitation:
                     context.Streams.Invite(
@@ -156,9 +156,9 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     {
         Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "the heartbeat period is positive");
         _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
-        context.Roster.Update(settings);
+        context.Managers.Update(settings);
         context.SettingsChanged();
-        if (settings.HeartbeatPeriod < ping) // the connection's ping interval is fixed, so reconnect with a shorter one
+        if (settings.HeartbeatPeriod < pingInterval) // the connection's ping interval is fixed, so reconnect with a shorter one
             throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
         _sendSignal.Set();
     }
@@ -177,16 +177,16 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
 
     private void Apply(AssignmentSet set)
     {
-        if (!set.Follows(_version))
+        if (!set.Follows(_assignmentVersion))
             throw new SessionException(
-                $"missed an assignment update: received one for version {set.AppliesTo}, have {_version}");
+                $"missed an assignment update: received one for version {set.AppliesTo}, have {_assignmentVersion}");
         context.Worker.Apply(context.Fence.Hold(set)); // exclusive tasks do not start until there is a lease
         context.Fence.Check();
         // Only after a complete set is the manager certain to consider this node ready.
         if (set.Complete)
             context.Lease.RenewNow();
         _sendSignal.Set();
-        _version = set.Number;
+        _assignmentVersion = set.Number;
     }
 
     private async Task SendLoopAsync(Stream stream, CancellationToken ct)
@@ -222,7 +222,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 usage = sampled;
                 await SendAsync(stream, sampled, ct);
             }
-            var due = context.Roster.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(lastHeartbeat);
+            var due = context.Managers.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(lastHeartbeat);
             if (due <= TimeSpan.Zero)
             {
                 lastHeartbeat = agent.Clock.GetTimestamp();
@@ -246,7 +246,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             context.Lease.OnRenewalSent(renewal.Number);
             await SendAsync(stream, renewal, ct);
         }
-        if (_acceptsUsage && agent.Network.TakeDemand() is { IsEmpty: false } services)
+        if (_acceptsUsage && agent.Network.TakeActivationRequests() is { IsEmpty: false } services)
             await SendAsync(stream, new ActivationRequest { Services = services }, ct);
     }
 
@@ -255,7 +255,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
 }
 
 internal sealed record AgentSessionContext(
-    Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerRoster Roster)
+    Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerRoster Managers)
 {
     public SessionStatus Status { get; init; } = new();
 

@@ -18,11 +18,11 @@ internal sealed partial class SessionLoop : IDisposable
     private readonly RunnerTable _runners;
     private readonly ILogger _log;
     private readonly ClusterConnector _connector;
-    private readonly LeaderWatch _watch;
+    private readonly LeaderWatch _leaderWatch;
     private readonly Lock _lock = new();
     private readonly SemaphoreSlim _sessionLock = new(1, 1);
     private AgentSession? _session;
-    private CancellationTokenSource? _current;
+    private CancellationTokenSource? _sessionCancellation;
     private bool _isPaused;
     private volatile bool _isRemoved;
     private string _lastError = "";
@@ -32,7 +32,7 @@ internal sealed partial class SessionLoop : IDisposable
         (_agent, _context, _runners) = (agent, context, runners);
         _log = agent.Loggers.For("Agents.Sessions.SessionLoop");
         _connector = ClusterConnector.ForNode(agent.Identity, agent.Clock);
-        _watch = new LeaderWatch(agent, context.Roster, _connector);
+        _leaderWatch = new LeaderWatch(agent, context.Managers, _connector);
     }
 
     /// <summary>This node was removed from the cluster and no longer reports to the managers.</summary>
@@ -47,7 +47,7 @@ internal sealed partial class SessionLoop : IDisposable
     public void Reconnect()
     {
         lock (_lock)
-            _current?.CancelSoon();
+            _sessionCancellation?.CancelSoon();
     }
 
     /// <summary>Ends the session, and opens none until <see cref="Resume"/>.</summary>
@@ -56,7 +56,7 @@ internal sealed partial class SessionLoop : IDisposable
         lock (_lock)
         {
             _isPaused = true;
-            _current?.CancelSoon();
+            _sessionCancellation?.CancelSoon();
         }
         await _sessionLock.WaitAsync(ct);
         _sessionLock.Release();
@@ -73,10 +73,10 @@ internal sealed partial class SessionLoop : IDisposable
     /// <summary>Runs until cancelled, or until the managers remove this node.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        while (!await TryRunSessionAsync(ct))
+        while (!await RunUntilDisconnectedAsync(ct))
         {
             _agent.Network.OnSessionLost();
-            await Task.Delay(_context.Roster.RecordFailure(_agent.Randomness.Next()), _agent.Clock, ct);
+            await Task.Delay(_context.Managers.RecordFailure(_agent.Randomness.Next()), _agent.Clock, ct);
         }
         _isRemoved = true;
         LogRemoved();
@@ -84,9 +84,9 @@ internal sealed partial class SessionLoop : IDisposable
     }
 
     /// <returns>true if the managers have removed this node; false to reconnect</returns>
-    private async Task<bool> TryRunSessionAsync(CancellationToken ct)
+    private async Task<bool> RunUntilDisconnectedAsync(CancellationToken ct)
     {
-        if (_context.Roster.Current is not { } manager)
+        if (_context.Managers.Current is not { } manager)
         {
             ReportFailure("(none)", "no manager address is known", null);
             return false;
@@ -113,7 +113,7 @@ internal sealed partial class SessionLoop : IDisposable
             // A failure during shutdown is not reported.
             ct.ThrowIfCancellationRequested();
             if (e is SessionException { Leader: { } leader })
-                _context.Roster.RecordRedirect(leader);
+                _context.Managers.RecordRedirect(leader);
             ReportFailure(manager, PeerException.FindIn(e)?.Message ?? e.Message, e as SessionException);
             Failed(e);
             if (!IsExpected(e))
@@ -123,7 +123,7 @@ internal sealed partial class SessionLoop : IDisposable
         finally
         {
             lock (_lock)
-                _current = null;
+                _sessionCancellation = null;
             _sessionLock.Release();
         }
     }
@@ -133,14 +133,14 @@ internal sealed partial class SessionLoop : IDisposable
         lock (_lock)
         {
             if (!_isPaused)
-                _current = current;
+                _sessionCancellation = current;
             return !_isPaused;
         }
     }
 
     private async Task RunSessionAsync(string manager, CancellationToken ct)
     {
-        var ping = _context.Roster.PingInterval;
+        var ping = _context.Managers.PingInterval;
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var session = new AgentSession(_agent, _context, new LogStreams(_agent, _runners), ping);
         Volatile.Write(ref _session, session);
@@ -153,7 +153,7 @@ internal sealed partial class SessionLoop : IDisposable
                 {
                     var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
                     using var connection =
-                        new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectTimeout);
+                        new ManagerConnection(manager, _connector, interval, _context.Managers.ConnectTimeout);
                     await session.RunAsync(connection, watchdog, token);
                 },
                 lifetime.Token);
@@ -177,7 +177,7 @@ internal sealed partial class SessionLoop : IDisposable
     {
         try
         {
-            return await _watch.WaitForChangeAsync(
+            return await _leaderWatch.WaitForChangeAsync(
                 manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
         }
         finally

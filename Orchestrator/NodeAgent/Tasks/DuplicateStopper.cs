@@ -52,10 +52,10 @@ internal sealed partial class DuplicateStopper(AgentContext agent)
             await Timed.RunAsync(
                 async token =>
                 {
-                    await agent.Runtime.StopAsync(found.ContainerId, found.Task.Grace, token);
+                    await agent.Runtime.StopAsync(found.ContainerId, found.Task.StopGracePeriod, token);
                     return true;
                 },
-                found.Task.Grace + StopMargin,
+                found.Task.StopGracePeriod + StopMargin,
                 agent.Clock,
                 ct);
         }

@@ -21,7 +21,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private readonly Signal _changed = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Fence");
 
-    public Action RenewalsNeeded { get; set; } = static () => { };
+    public Action OnLeaseNeeded { get; set; } = static () => { };
 
     /// <summary>Without a lease, keeps exclusive tasks Ready. Apply the result, then <see cref="Check"/>.</summary>
     public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(IsExclusiveToRun) || !_held.IsEmpty
@@ -32,7 +32,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     public void Check() => _changed.Set();
 
     /// <summary>Starts the held tasks after the lease was renewed.</summary>
-    public void Release()
+    public void StartHeldTasks()
     {
         foreach (var task in _held.Keys)
             if (_held.TryRemove(task, out var assigned))
@@ -57,7 +57,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
             files.Save(runners.All().Select(runner => runner.View.Task));
             var running = runners.All().Where(runner => NeedsLease(runner.View.Task)).ToArray();
             if (lease.SetNeeded(running.Length > 0 || !_held.IsEmpty))
-                RenewalsNeeded();
+                OnLeaseNeeded();
             if (running.Length > 0 && lease.IsExpired)
                 foreach (var runner in running)
                 {

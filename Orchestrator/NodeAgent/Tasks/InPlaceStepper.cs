@@ -20,9 +20,9 @@ internal static class InPlaceStepper
 {
     private const string RestartingError = "not ready: starting again";
 
-    /// <param name="main">the step that the main container would take otherwise</param>
+    /// <param name="ordinaryStep">the step that the main container would take otherwise</param>
     /// <returns>null if the ordinary step applies</returns>
-    public static Step? Decide(TaskRecord task, InspectResult seen, Step main, DateTimeOffset now)
+    public static Step? Decide(TaskRecord task, InspectResult seen, Step ordinaryStep, DateTimeOffset now)
     {
         if (!CanRestart(task))
             return null;
@@ -42,7 +42,7 @@ internal static class InPlaceStepper
             return WhileSuspended(task, found, now);
         if (task.RestartAt is { } due)
             return RestartWhenDue(task, due, now);
-        return AfterFailure(task, found, main, now);
+        return AfterFailure(task, found, ordinaryStep, now);
     }
 
     /// <summary>Not if the task is ending, deleted (dropped), or must stop despite its assignment (fenced).</summary>
@@ -94,18 +94,18 @@ internal static class InPlaceStepper
         // The suspension ends at its deadline, or if a container runs again although it had stopped.
         var deadline = ResumeTimeOf(task, progress, now);
         if (isRunning || deadline <= now)
-            return Enter(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
+            return ReportPhase(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
         return progress.Phase == SuspensionPhase.Stopping
-            ? Enter(SuspensionPhase.Stopped, task.Status.Error)
+            ? ReportPhase(SuspensionPhase.Stopped, task.Status.Error)
             : new Step.Wait(deadline) { IsWatching = true };
 
-        Step.Report Enter(SuspensionPhase phase, string error) => new(task.Status.WithError(error) with
+        Step.Report ReportPhase(SuspensionPhase phase, string error) => new(task.Status.WithError(error) with
         {
             Suspension = progress with
             {
                 Phase = phase,
                 WasKilled = progress.WasKilled
-                    || seen.Container is { ExitCode: ContainerStatus.KilledExitCode, OutOfMemory: false },
+                    || seen.Container is { ExitCode: ContainerStatus.SigkillExitCode, OutOfMemory: false },
             },
             Container = new ContainerStatus { ContainerId = task.ContainerId },
             Containers = new PodView(task, seen).Statuses,
@@ -131,37 +131,37 @@ internal static class InPlaceStepper
         return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
-    private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step main, DateTimeOffset now)
+    private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step ordinaryStep, DateTimeOffset now)
     {
         if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts)
             return null;
         if (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running)
             return null; // the pause container owns the pod's network
-        if (main is Step.Stop { Unhealthy: true })
+        if (ordinaryStep is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
-        if (seen.Container is not { State: ContainerState.Exited } ended || main is not Step.Report { Status: var end })
+        if (seen.Container is not { State: ContainerState.Exited } exited || ordinaryStep is not Step.Report { Status: var finalStatus })
             return null;
-        if (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
+        if (finalStatus.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;
         // A host or engine shutdown does not count as a restart.
-        if (ended.Interruption is not null && !task.Unhealthy)
-            return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = end.Container })
+        if (exited.Interruption is not null && !task.Unhealthy)
+            return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = finalStatus.Container })
             {
                 RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0),
             };
-        return ScheduleRestart(task, ended, end, now);
+        return ScheduleRestart(task, exited, finalStatus, now);
     }
 
     private static Step.Report ScheduleRestart(
-        TaskRecord task, ContainerObservation ended, TaskStatus end, DateTimeOffset now)
+        TaskRecord task, ContainerObservation exited, TaskStatus finalStatus, DateTimeOffset now)
     {
         // Consecutive short runs lengthen the delay, as in CrashLoopBackOff.
-        var shortRuns = (ended.FinishedAt ?? now) - ended.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
-        var reason = end.Error.Length > 0 ? end.Error : "the container has exited";
-        var details = (end.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
+        var shortRuns = (exited.FinishedAt ?? now) - exited.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
+        var reason = finalStatus.Error.Length > 0 ? finalStatus.Error : "the container has exited";
+        var details = (finalStatus.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
         var status = Restarting(task, now).WithError($"restarting: {reason}", details) with
         {
-            Container = end.Container,
+            Container = finalStatus.Container,
             Restarts = task.Status.Restarts + 1,
         };
         return new Step.Report(status)

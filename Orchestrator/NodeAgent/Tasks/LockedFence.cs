@@ -21,7 +21,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
 
     public bool HasTasks => _files.Load().Count > 0;
 
-    public bool IsDue => _lease.IsExpired;
+    public bool IsLeaseExpired => _lease.IsExpired;
 
     /// <returns>true when no exclusive task runs any more</returns>
     public async Task<bool> TryStopAsync(IContainerRuntime runtime, CancellationToken ct)

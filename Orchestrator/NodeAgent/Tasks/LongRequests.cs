@@ -34,7 +34,7 @@ public sealed record LongRequests
         var firstDrain = task.LongRequests?.Since ?? since;
         var hasSlowRequest = !inspected.Requests.IsEmpty && now - since >= Threshold;
         // Near the end of the grace period, rejoining and leaving again would take longer than waiting.
-        if (!hasSlowRequest || now + Threshold > firstDrain + task.Grace)
+        if (!hasSlowRequest || now + Threshold > firstDrain + task.StopGracePeriod)
             return null;
         var awaited = new LongRequests { Since = firstDrain, Peers = inspected.Requests };
         return Report(task, isAwaiting: true, now) with { LongRequests = awaited };
@@ -45,7 +45,7 @@ public sealed record LongRequests
         TaskRecord task, InspectResult.Seen inspected, DateTimeOffset since, DateTimeOffset now)
     {
         var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive;
-        if (now < since || now >= since + task.Grace || haveRequestsEnded)
+        if (now < since || now >= since + task.StopGracePeriod || haveRequestsEnded)
             return Report(task, isAwaiting: false, now) with { DrainingSince = now };
         if (inspected.ProbedAt + PollInterval is { } nextPoll && nextPoll > now)
             return new Step.Wait(nextPoll) { IsWatching = true };

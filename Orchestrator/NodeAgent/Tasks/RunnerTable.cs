@@ -75,7 +75,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         lock (_lock)
         {
             _unclaimed[container.TaskId] = [container];
-            var leftover = TaskRecord.Leftover(container.TaskId, isPod ? "" : container.ContainerId);
+            var leftover = TaskRecord.ForOrphanedContainer(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
                 Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
         }

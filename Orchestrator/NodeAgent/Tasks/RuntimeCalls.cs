@@ -43,9 +43,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         {
             Step.Locate => await LocateAsync(task, ct),
             Step.Probe probe =>
-                ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null,
+                ListeningPorts.AreListening(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null,
             ScanPorts scan => scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] },
-            Step.Drain drain => Drain(drain),
+            Step.Drain drain => FindOpenConnections(drain),
             _ => await ExecuteThrottledAsync(task, call, ct),
         };
 
@@ -123,7 +123,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         Step.Prepare => PrepareTimeout,
         Step.Stop stop => stop.Grace + ChangeTimeout,
-        SuspendTask => task.Grace + ChangeTimeout,
+        SuspendTask => task.StopGracePeriod + ChangeTimeout,
         StopSidecar => GracefulStop.RestartGrace(task) + ChangeTimeout,
         Step.Inspect => InspectTimeout,
         _ => ChangeTimeout,
@@ -141,7 +141,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 notice = await BeforeStartAsync(task.Assignment, podContainer: null, ct);
                 await agent.Runtime.StartAsync(start.ContainerId, ct);
                 return new(start.ContainerId, task.TaskId, ContainerState.Running) { Notice = notice };
-            case StartMember start:
+            case StartPodContainer start:
                 await StartInPodAsync(task.Assignment, start, text => notice = text, ct);
                 return new(start.ContainerId, task.TaskId, ContainerState.Running) { Notice = notice };
             case Step.Stop stop:
@@ -179,10 +179,10 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private async Task<string> PrepareAsync(TaskRecord record, Action<string> notify, CancellationToken ct)
     {
         var task = record.Assignment;
-        var main = ToRuntime(task, podContainer: null);
+        var main = ToRuntimeTask(task, podContainer: null);
         // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var others = task.Template.PodContainers()
-            .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntime(task.ViewOf(item), item))))
+            .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntimeTask(task.ViewOf(item), item))))
             .ToArray();
         main = await JoinNetworksAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync([.. main.Scratch, .. others.SelectMany(one => one.Spec.Scratch)], starts: false, ct);
@@ -210,7 +210,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
     }
 
-    private Task StartInPodAsync(Assignment task, StartMember start, Action<string> notify, CancellationToken ct) =>
+    private Task StartInPodAsync(Assignment task, StartPodContainer start, Action<string> notify, CancellationToken ct) =>
         task.Template.PodContainers().FirstOrDefault(item => item.Name == start.Name) is not { } podContainer
             ? agent.Runtime.StartAsync(start.ContainerId, ct)
             : WithNamedErrorsAsync(start.Name, async () =>
@@ -252,9 +252,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         if (task.IsPod && !suspend.Unhealthy)
             await _graceful.RunAsync(
-                task, (await _pods.ListAsync(task, ct)).Where(one => one.NameInPod != PodRole.Pause), task.Grace, ct);
+                task, (await _pods.ListAsync(task, ct)).Where(one => one.NameInPod != PodRole.Pause), task.StopGracePeriod, ct);
         else if (await agent.Runtime.InspectAsync(task.ContainerId, ct) is { } main)
-            await _graceful.RunAsync(task, [main], task.Grace, ct);
+            await _graceful.RunAsync(task, [main], task.StopGracePeriod, ct);
     }
 
     private async Task RestartAsync(TaskRecord task, CancellationToken ct)
@@ -343,7 +343,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
 
     /// <param name="task">the assignment as it applies to this container</param>
     /// <param name="podContainer">null for the main container</param>
-    private RuntimeTask ToRuntime(Assignment task, PodContainer? podContainer)
+    private RuntimeTask ToRuntimeTask(Assignment task, PodContainer? podContainer)
     {
         var hasOwnAddress = LocalPorts.HasOverlayAddress(task);
         try
@@ -407,7 +407,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private static partial void LogDone(ILogger logger, string task, string call, TimeSpan time);
 
     /// <returns>null if the container has no connection to wait for</returns>
-    private static ContainerObservation? Drain(Step.Drain drain)
+    private static ContainerObservation? FindOpenConnections(Step.Drain drain)
     {
         var pid = drain.Container.Pid;
         var requests = drain.WaitsForProxies ? ListeningPorts.ProxiedRequestsOf(pid).Except(drain.ExceptPeers) : [];

@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Tasks;
 internal static class StrayTasks
 {
     /// <summary>Whether the task needs exclusive write access, and a stray task of its slot may still run.</summary>
-    public static bool BlockStart(IEnumerable<TaskAndContainer> others, Assignment task) =>
-        WritableMounts.NeedSingleWriter(task.Template, null) && others.Any(other => IsStrayAndMayRun(other)
+    public static bool BlockStart(IEnumerable<TaskAndContainer> nodeTasks, Assignment task) =>
+        WritableMounts.NeedSingleWriter(task.Template, null) && nodeTasks.Any(other => IsStrayAndMayRun(other)
             && other.Task.Assignment.Namespace == task.Namespace
             && other.Task.Assignment.ServiceName == task.ServiceName && other.Task.Assignment.Slot == task.Slot);
 

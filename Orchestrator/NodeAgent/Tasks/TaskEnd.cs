@@ -50,7 +50,7 @@ internal static class TaskEnd
         new(RuntimeFailure.Rejected, TextOf(interruption)) { Details = TaskError.Of(interruption) };
 
     public static bool IsOomKill(ContainerObservation ended) =>
-        ended is { OutOfMemory: true, ExitCode: ContainerStatus.KilledExitCode };
+        ended is { OutOfMemory: true, ExitCode: ContainerStatus.SigkillExitCode };
 
     public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) => Interrupted(created, now)
         ?? Failed(created, now).WithError("the runtime did not start the container" + Suffix(created.Error));

@@ -72,7 +72,7 @@ public static class TaskProgress
 
     /// <param name="found">the result of an inspection or of <see cref="Step.Prepare"/>. Null if a port check
     /// (<see cref="Step.Probe"/>) found no listener, or a <see cref="Step.Drain"/> found no connections.</param>
-    public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found) =>
+    public static TaskAndContainer ApplySuccess(TaskAndContainer view, Step.Call call, ContainerObservation? found) =>
         call switch
         {
             ScanPorts scan => PortDetector.WithScanResult(view, scan, found?.Listening ?? []),
@@ -104,13 +104,13 @@ public static class TaskProgress
     /// <summary>A notice is a message for the user. A start has one only if a volume lacks uploaded files.</summary>
     private static TaskRecord WithNotice(TaskRecord task, Step.Call call, ContainerObservation? found) => call switch
     {
-        Step.Prepare => task.Prepared(found?.Notice ?? ""),
-        Step.Start or StartMember when found is { Notice.Length: > 0 } =>
+        Step.Prepare => task.AfterPreparation(found?.Notice ?? ""),
+        Step.Start or StartPodContainer when found is { Notice.Length: > 0 } =>
             task with { Notice = found.Notice, HasUnappliedUploads = true },
         _ => task,
     };
 
-    /// <summary><see cref="StartMember"/> starts a pod's pause container, init container or sidecar.</summary>
+    /// <summary><see cref="StartPodContainer"/> starts a pod's pause container, init container or sidecar.</summary>
     private static TaskAndContainer AfterContainerCall(TaskRecord task, Step.Call call, ContainerObservation? found) =>
         call switch
         {
@@ -118,7 +118,7 @@ public static class TaskProgress
                 task with { ContainerId = found?.ContainerId ?? task.ContainerId }, InspectResult.Of(found)),
             Step.Start => new TaskAndContainer(task with { Started = true }, InspectResult.Unknown),
             Step.Stop => new TaskAndContainer(task with { Stopped = true }, InspectResult.Unknown),
-            StartMember start => new TaskAndContainer(PodProgress.Started(task, start.Name), InspectResult.Unknown),
+            StartPodContainer start => new TaskAndContainer(PodProgress.Started(task, start.Name), InspectResult.Unknown),
             RestartTask => new TaskAndContainer(InPlaceStepper.Restarted(task), InspectResult.Unknown),
             StopSidecar or SuspendTask => new TaskAndContainer(task, InspectResult.Unknown),
             Step.Remove => new TaskAndContainer(task, InspectResult.Absent),
@@ -129,31 +129,31 @@ public static class TaskProgress
     public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Seen = InspectResult.Unknown };
 
     /// <summary>Applies a failed call. A permanent error (a rejection) fails the task; others are retried.</summary>
-    public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
+    public static TaskAndContainer ApplyFailure(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
             // A pod stops its other containers before it fails. NotFound is final, even if a dead container is listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
-                when call is Step.Start or StartMember or RestartTask && view.Task.IsPod => new TaskAndContainer(
+                when call is Step.Start or StartPodContainer or RestartTask && view.Task.IsPod => new TaskAndContainer(
                     PodProgress.End(view.Task, TaskEnd.OnError(view.Task, error, moment.Now)),
                     InspectResult.Unknown),
             RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod => // the container is gone
                 view with { Seen = InspectResult.Absent },
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
                 view with { Task = view.Task.WithStatus(TaskEnd.OnError(view.Task, error, moment.Now)) },
-            _ => Defer(view, call, error, moment),
+            _ => ScheduleRetry(view, call, error, moment),
         };
 
-    private static TaskAndContainer Defer(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
+    private static TaskAndContainer ScheduleRetry(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
     {
         var failures = view.Task.Failures + 1;
         var retryAt = moment.Now + RetryBackoff.Delay(failures, moment.Random);
         var task = view.Task with { Failures = failures, RetryAt = retryAt };
-        var blocksStart = call is Step.Prepare or Step.Start or StartMember { IsRestart: false } or RestartTask;
+        var blocksStart = call is Step.Prepare or Step.Start or StartPodContainer { IsRestart: false } or RestartTask;
         if (blocksStart && !task.Dropped && task.Status.Error != error.Message)
             task = task with { Status = task.Status.WithError(error.Message) };
         var mayHaveChangedContainer =
-            call is Step.Start or Step.Stop or Step.Prepare or StartMember or StopSidecar or SuspendTask or RestartTask;
+            call is Step.Start or Step.Stop or Step.Prepare or StartPodContainer or StopSidecar or SuspendTask or RestartTask;
         return new TaskAndContainer(task, mayHaveChangedContainer ? InspectResult.Unknown : view.Seen);
     }
 }

@@ -87,7 +87,7 @@ public sealed record TaskRecord
 
     public TaskId TaskId => Assignment.TaskId;
 
-    public TimeSpan Grace => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
+    public TimeSpan StopGracePeriod => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
 
     public static TaskRecord New(Assignment assigned) => new()
     {
@@ -99,7 +99,7 @@ public sealed record TaskRecord
     };
 
     /// <summary>A record for a container of this cluster that belongs to no known task.</summary>
-    public static TaskRecord Leftover(TaskId task, string containerId) => new()
+    public static TaskRecord ForOrphanedContainer(TaskId task, string containerId) => new()
     {
         Assignment = new Assignment
         {
@@ -114,7 +114,7 @@ public sealed record TaskRecord
     };
 
     /// <summary>Drops the registry credentials, which are not needed once the container exists.</summary>
-    public TaskRecord Prepared(string notice) => this with
+    public TaskRecord AfterPreparation(string notice) => this with
     {
         Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
     };
@@ -149,9 +149,9 @@ public sealed record TaskRecord
 
     /// <summary>Sets the status, and carries over the fields that must outlast a status change.</summary>
     public TaskRecord WithStatus(TaskStatus next) =>
-        With(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.OnHostShutdown(next) : next);
+        WithCarriedFields(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.OnHostShutdown(next) : next);
 
-    private TaskRecord With(TaskStatus next) => this with
+    private TaskRecord WithCarriedFields(TaskStatus next) => this with
     {
         Status = next with
         {
@@ -198,13 +198,13 @@ public sealed record TaskRecord
         ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
     /// <summary>Whether to send the status again after an assignment with the managers' known status.</summary>
-    public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !IsKnownAs(known)
+    public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !AddsNothingTo(known)
         && (isCompleteSet // a new session
             || !Status.ImageVolumes.IsEmpty // managers of version 0.3 drop them
             || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned)); // a restored cluster
 
     /// <summary>Whether this task's status adds nothing to the known status.</summary>
-    public bool IsKnownAs(TaskStatus known) =>
+    public bool AddsNothingTo(TaskStatus known) =>
         Status.State < known.State
         || (Status.State == known.State
             && Status.Error == known.Error

@@ -154,7 +154,7 @@ internal sealed class TaskRunner(
             }
             await BeforeCallAsync(call, task, abort.Token);
             var found = await calls.ExecuteAsync(task, call, abort.Token);
-            Update(view => TaskProgress.Succeed(view, call, found));
+            Update(view => TaskProgress.ApplySuccess(view, call, found));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -175,7 +175,7 @@ internal sealed class TaskRunner(
     /// <exception cref="RuntimeException">Pending: the call would start a container that must still wait</exception>
     private async Task BeforeCallAsync(Step.Call call, TaskRecord task, CancellationToken ct)
     {
-        var isStart = call is Step.Start or StartMember { IsRestart: false } or RestartTask;
+        var isStart = call is Step.Start or StartPodContainer { IsRestart: false } or RestartTask;
         if (isStart && ReasonToWait(task.Assignment) is { } reason)
             throw new RuntimeException(RuntimeFailure.Pending, reason);
         // A restarted daemon must know why the container stopped or started, even if no manager is reachable.
@@ -187,7 +187,7 @@ internal sealed class TaskRunner(
 
     private TaskAndContainer AfterFailure(TaskAndContainer view, Step.Call call, RuntimeException error)
     {
-        var failed = TaskProgress.Fail(view, call, error, agent.Moment);
+        var failed = TaskProgress.ApplyFailure(view, call, error, agent.Moment);
         var skipsBackoff = _retryRequested && error.Failure == RuntimeFailure.Pending;
         return skipsBackoff ? failed with { Task = failed.Task with { RetryAt = null } } : failed;
     }
@@ -196,7 +196,7 @@ internal sealed class TaskRunner(
     private TaskRecord Begin(Step.Call call, CancellationTokenSource abort)
     {
         Update(view => TaskProgress.Begin(view, call));
-        if (call is Step.Start or StartMember && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
+        if (call is Step.Start or StartPodContainer && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
             Update(view => view with { Task = view.Task with { Boot = boot } });
         lock (_lock)
         {
@@ -204,7 +204,7 @@ internal sealed class TaskRunner(
             if (call is Step.Inspect or InspectPod)
                 (_inspectionRequested, _inspectedAt) = (false, agent.Now);
             RegisterAbort(call, abort);
-            EndObsoleteWaits();
+            NotifyWaitersAndAbortCall();
             return _view.Task;
         }
     }
@@ -215,7 +215,7 @@ internal sealed class TaskRunner(
         var isGracefulStop = call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task);
         if (call is Step.Prepare or StopSidecar)
             _abortOnShutdown = abort;
-        if (call is Step.Start or StartMember or RestartTask)
+        if (call is Step.Start or StartPodContainer or RestartTask)
             _abortOnEnd = abort;
         if (call is Step.Inspect or InspectPod or SuspendTask || isGracefulStop) // these would delay the forced stop
             _abortOnFence = abort;
@@ -248,14 +248,14 @@ internal sealed class TaskRunner(
         lock (_lock)
         {
             _view = change(_view);
-            EndObsoleteWaits();
+            NotifyWaitersAndAbortCall();
         }
         events.Changed();
         _signal.Set();
     }
 
     /// <summary>Completes <see cref="ContainerCreated"/> and cancels an obsolete call. Requires the lock.</summary>
-    private void EndObsoleteWaits()
+    private void NotifyWaitersAndAbortCall()
     {
         var hasContainer = _view.Task.IsPod
             ? _view.Seen is InspectResult.Seen { Container.State: not ContainerState.Created }
@@ -280,7 +280,7 @@ internal sealed class TaskRunner(
         {
             before = _view;
             _view = after = change(before);
-            EndObsoleteWaits();
+            NotifyWaitersAndAbortCall();
         }
         if (ReferenceEquals(before.Task, after.Task))
             return;

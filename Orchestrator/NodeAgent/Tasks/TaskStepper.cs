@@ -29,12 +29,12 @@ public static class TaskStepper
     /// <summary>Time for all nodes to learn that a task takes no new connections. A tenth usually suffices.</summary>
     public static TimeSpan PropagationDelay { get; } = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan SocketPollInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The initial interval of listen checks, if requests may be waiting for a scale-up from zero.</summary>
     private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(10);
 
-    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan LongRequestPollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>A restart in place or a pod overrides the main container's step. Failed calls back off.</summary>
     public static Step Next(TaskRecord task, InspectResult seen, DateTimeOffset now)
@@ -117,14 +117,14 @@ public static class TaskStepper
         var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainTimeout)
         {
             OnlyProxied = waited >= UnreadTimeout,
-            WaitsForProxies = waited < task.Grace,
+            WaitsForProxies = waited < task.StopGracePeriod,
             ExceptPeers = task.LongRequests?.Peers ?? [],
         };
         if (task.DrainingSince is null || seen.ProbedAt is not { } probedAt)
             return drain;
         if (!seen.IsActive) // no connection is left
             return null;
-        var next = probedAt + (drain.OnlyProxied ? RequestInterval : PollInterval);
+        var next = probedAt + (drain.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
         return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
     }
 
@@ -134,7 +134,7 @@ public static class TaskStepper
         && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
             || (now >= since && now < since + MaxDrain(task)));
 
-    private static TimeSpan MaxDrain(TaskRecord task) => task.Grace > UnreadTimeout ? task.Grace : UnreadTimeout;
+    private static TimeSpan MaxDrain(TaskRecord task) => task.StopGracePeriod > UnreadTimeout ? task.StopGracePeriod : UnreadTimeout;
 
     private static Step Advance(TaskRecord task, InspectResult seen, DateTimeOffset now) => task.Status.State switch
     {
@@ -204,10 +204,10 @@ public static class TaskStepper
         if (state < known.CurrentState) // a state never goes back
             return new Step.Wait(null);
         var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
-        if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
+        if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.AddsNothingTo(status))
             return new Step.Report(status);
         if (portCheck is null) // wake for the next scan for the HTTP port, or at the end of minReadySeconds
-            return TaskMinReady.Limit(task, PortDetector.NextScan(task, seen, now) ?? new Step.Wait(null), now);
+            return TaskMinReady.LimitWait(task, PortDetector.NextScan(task, seen, now) ?? new Step.Wait(null), now);
         var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, seen.Container));
         return next > now ? new Step.Wait(next) { IsWatching = true } : portCheck;
     }
@@ -260,7 +260,7 @@ public static class TaskStepper
                 State = known.State,
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
-        status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
+        status = PodView.AddPodStatus(task, seen, PortDetector.Apply(task, running, status, now));
         var isChecked = seen.Container.Health != ContainerHealth.None || HasReadyProbe(task);
         return TaskMinReady.Apply(task, status, isChecked, now);
     }
@@ -346,11 +346,11 @@ public static class TaskStepper
     {
         var ticks = age.Ticks / 10;
         return TimeSpan.FromTicks(ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels)
-            ? Math.Clamp(ticks, ActivationInterval.Ticks, PollInterval.Ticks)
-            : Math.Max(ticks, PollInterval.Ticks));
+            ? Math.Clamp(ticks, ActivationInterval.Ticks, SocketPollInterval.Ticks)
+            : Math.Max(ticks, SocketPollInterval.Ticks));
     }
 
-    private static Step.Stop Stop(TaskRecord task) => new(task.ContainerId, task.Grace, Unhealthy: false);
+    private static Step.Stop Stop(TaskRecord task) => new(task.ContainerId, task.StopGracePeriod, Unhealthy: false);
 
     private static Step Inspect(TaskRecord task) =>
         task.ContainerId.Length > 0 ? new Step.Inspect(task.ContainerId) : new Step.Locate();

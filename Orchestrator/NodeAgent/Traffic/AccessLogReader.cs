@@ -19,7 +19,7 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
         try
         {
             for (var generation = 0; generation < AccessLogFiles.Names.Length; generation++)
-                Add(files, AccessLogFile.Open(directory, generation));
+                AddUnlessOpen(files, AccessLogFile.Open(directory, generation));
             foreach (var entries in ReadHistory(files, request, ct).Chunk(BatchSize))
                 yield return new AccessLogBatch { Entries = [.. entries] };
             yield return new AccessLogBatch { IsCaughtUp = true };
@@ -63,7 +63,7 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
     }
 
     /// <summary>Skips duplicates: a rotation between two opens presents the same file under its next name.</summary>
-    private static void Add(List<AccessLogFile> files, AccessLogFile? file)
+    private static void AddUnlessOpen(List<AccessLogFile> files, AccessLogFile? file)
     {
         if (file is null || files.Exists(known => known.Generation == file.Generation))
             file?.Dispose();

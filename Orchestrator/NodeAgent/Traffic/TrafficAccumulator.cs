@@ -5,10 +5,10 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// a proxy's last reading and its exit are lost. It keeps Prometheus series (per service and caller), a sliding window
 /// of recent requests, and the first attempts of requests per service revision. Not thread-safe.
 /// </summary>
-/// <param name="firstIsBaseline">
+/// <param name="firstReadingIsBaseline">
 /// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart
 /// </param>
-internal sealed class TrafficAccumulator(bool firstIsBaseline)
+internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
 {
     public static readonly TimeSpan MaxWindow = TimeSpan.FromSeconds(30);
 
@@ -22,19 +22,19 @@ internal sealed class TrafficAccumulator(bool firstIsBaseline)
     private readonly Dictionary<TrafficSeries, Timestamped<RequestCounters>> _series = [];
     private readonly Dictionary<(ServiceId, ulong), Timestamped<AttemptCounters>> _attempts = [];
     private readonly List<Timestamped<Dictionary<(ServiceId, string), RequestCounters>>> _intervals = [];
-    private ImmutableArray<ProxyReport> _current = [];
+    private ImmutableArray<ProxyReport> _latestReports = [];
     private ImmutableArray<ProxyService> _services = [];
-    private TimeSpan? _readAt;
-    private long _unrouted;
+    private TimeSpan? _lastReadingAt;
+    private long _unroutedRequests;
 
     /// <summary>The time that <see cref="Recent"/> covers; zero if no earlier reading is recent enough.</summary>
-    public TimeSpan Window => _intervals is [var oldest, ..] ? _readAt!.Value - oldest.At : TimeSpan.Zero;
+    public TimeSpan Window => _intervals is [var oldest, ..] ? _lastReadingAt!.Value - oldest.At : TimeSpan.Zero;
 
-    public bool HasProxy => !_current.IsEmpty;
+    public bool HasProxy => !_latestReports.IsEmpty;
 
     /// <summary>The tasks that a circuit breaker has taken out of load balancing.</summary>
     public ImmutableArray<TaskId> Ejected =>
-        [.. _current.Where(report => !report.IsDraining).SelectMany(report => report.Ejected).Distinct()];
+        [.. _latestReports.Where(report => !report.IsDraining).SelectMany(report => report.Ejected).Distinct()];
 
     public IEnumerable<AttemptCounters> Attempts => _attempts.Values.Select(row => row.Value);
 
@@ -43,18 +43,18 @@ internal sealed class TrafficAccumulator(bool firstIsBaseline)
     public void Add(ImmutableArray<ProxyReport> reports, ProxyConfig config, TimeSpan now)
     {
         var names = new SeriesNames(config);
-        if (_readAt is { } last && (_intervals.Count == 0 || last - _intervals[^1].At >= Resolution))
+        if (_lastReadingAt is { } last && (_intervals.Count == 0 || last - _intervals[^1].At >= Resolution))
             _intervals.Add(new([], last));
         foreach (var report in reports)
         {
             var before = _proxies.GetValueOrDefault(report.Instance)?.Value
-                ?? (firstIsBaseline && _readAt is null ? report : new ProxyReport());
+                ?? (firstReadingIsBaseline && _lastReadingAt is null ? report : new ProxyReport());
             AddRequests(report, before, names, now);
             AddAttempts(report, before, now);
-            _unrouted += Math.Max(0, report.Unrouted - before.Unrouted);
+            _unroutedRequests += Math.Max(0, report.Unrouted - before.Unrouted);
             _proxies[report.Instance] = new(report, now);
         }
-        (_current, _services, _readAt) = (reports, config.Services, now);
+        (_latestReports, _services, _lastReadingAt) = (reports, config.Services, now);
         _intervals.RemoveAll(interval => now - interval.At > MaxWindow);
         Expire(_proxies, now, _ => false);
         Expire(_attempts, now, _ => false);
@@ -63,7 +63,7 @@ internal sealed class TrafficAccumulator(bool firstIsBaseline)
 
     public ImmutableArray<RequestCounters> Recent() =>
     [
-        .. _current.SelectMany(report => report.Requests)
+        .. _latestReports.SelectMany(report => report.Requests)
             .Select(row => new RequestCounters { Service = row.Service, Caller = row.Caller })
             .Concat(_intervals.SelectMany(interval => interval.Value.Values))
             .GroupBy(row => (row.Service, row.Caller), (_, rows) => rows.Aggregate(RequestSums.Plus)),
@@ -81,7 +81,7 @@ internal sealed class TrafficAccumulator(bool firstIsBaseline)
                 .. _services.DistinctBy(service => (service.Namespace, service.Name)).Select(service =>
                     KeyValuePair.Create(service, service.Tasks.Count(task => ejected.Contains(task.Id)))),
             ],
-            _current.Sum(report => report.Connections), _unrouted);
+            _latestReports.Sum(report => report.Connections), _unroutedRequests);
     }
 
     private void AddRequests(ProxyReport report, ProxyReport before, SeriesNames names, TimeSpan now)

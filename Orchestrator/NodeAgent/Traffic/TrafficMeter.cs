@@ -16,7 +16,7 @@ public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposa
     private readonly DateTimeOffset _epoch = time.GetUtcNow();
     private readonly long _started = time.GetTimestamp();
 
-    private readonly TrafficAccumulator _totals = new(firstIsBaseline:
+    private readonly TrafficAccumulator _totals = new(firstReadingIsBaseline:
         Directory.Exists(directory) && Directory.GetFiles(directory, ProxyFiles.SocketPattern).Length > 0);
 
     internal RequestMeter Rates { get; } = new(directory, time);

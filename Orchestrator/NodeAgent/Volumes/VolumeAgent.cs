@@ -13,14 +13,14 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
     private static readonly TimeSpan IdentityRetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.VolumeAgent");
-    private readonly Signal _requested = new(agent.Clock);
+    private readonly Signal _removalsDue = new(agent.Clock);
     private readonly Signal _identitiesDue = new(agent.Clock);
     private volatile VolumeRemovalSet _requests = new();
 
     public void Apply(VolumeRemovalSet requests)
     {
         _requests = requests;
-        _requested.Set();
+        _removalsDue.Set();
         _identitiesDue.Set();
     }
 
@@ -40,20 +40,20 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         }
     }
 
-    public async Task RemoveAsync(CancellationToken ct)
+    public async Task RunRemovalsAsync(CancellationToken ct)
     {
         // A result is kept while its request is, so that no request is carried out twice.
         var results = new List<VolumeRemovalResult>();
-        for (var isDone = true; agent.Runtime is IVolumeRuntime runtime;)
+        for (var hasAllResults = true; agent.Runtime is IVolumeRuntime runtime;)
         {
-            await (isDone ? _requested.WaitAsync(ct) : _requested.WaitAsync(RetryDelay, ct));
+            await (hasAllResults ? _removalsDue.WaitAsync(ct) : _removalsDue.WaitAsync(RetryDelay, ct));
             var requests = _requests.Removals;
             results.RemoveAll(result => requests.All(request => request.Id != result.Removal));
             foreach (var request in requests.ExceptBy([.. results.Select(result => result.Removal)], item => item.Id))
                 if (await TryRemoveAsync(runtime, request, ct) is { } result)
                     results.Add(result);
             monitor.ReportRemovals([.. results]);
-            isDone = results.Count == requests.Length;
+            hasAllResults = results.Count == requests.Length;
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
                 : _identitiesDue.WaitAsync(IdentityRetryDelay, ct));
             var hasChanged = false;
             foreach (var update in _requests.Identities)
-                hasChanged |= await TryStoreAsync(runtime, update, ct);
+                hasChanged |= await TryWriteIdentityAsync(runtime, update, ct);
             if (hasChanged)
                 monitor.RequestRefresh();
         }
@@ -79,7 +79,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         monitor.RequestRefresh();
     }
 
-    private async Task<bool> TryStoreAsync(IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)
+    private async Task<bool> TryWriteIdentityAsync(IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)
     {
         try
         {

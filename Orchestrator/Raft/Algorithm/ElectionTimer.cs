@@ -22,7 +22,7 @@ internal sealed class ElectionTimer
     public bool IsExpired => _elapsed >= _timeout;
 
     /// <summary>The leader, if one is known, has sent a message within the minimum election timeout.</summary>
-    public bool IsFresh => _elapsed < _electionTicks && !_leaderIsLost;
+    public bool HasRecentLeaderContact => _elapsed < _electionTicks && !_leaderIsLost;
 
     /// <summary>Ticks since the last restart, including those of the grace period.</summary>
     public int SilentTicks { get; private set; }

@@ -6,7 +6,7 @@ internal sealed class FollowerReads(RaftState state)
     private readonly LinkedList<ForwardedRead> _waiting = [];
     private readonly Dictionary<ulong, LinkedListNode<ForwardedRead>> _byTicket = [];
 
-    private long _now;
+    private long _currentTick;
 
     private int TimeoutTicks => 2 * state.Options.ElectionTicks;
 
@@ -17,7 +17,7 @@ internal sealed class FollowerReads(RaftState state)
             state.Outbox.CompleteRead(new ReadReady(ticket, 0));
             return;
         }
-        _byTicket.Add(ticket, _waiting.AddLast(new ForwardedRead(ticket, _now)));
+        _byTicket.Add(ticket, _waiting.AddLast(new ForwardedRead(ticket, _currentTick)));
         state.Outbox.Send(new Message.ReadIndex(state.Self, state.Leader, state.Term, ticket));
     }
 
@@ -30,8 +30,8 @@ internal sealed class FollowerReads(RaftState state)
     /// <summary>Fails timed-out reads, since a request or its reply may be lost.</summary>
     public void Tick()
     {
-        _now++;
-        while (_waiting.First is { } oldest && _now - oldest.Value.Since >= TimeoutTicks)
+        _currentTick++;
+        while (_waiting.First is { } oldest && _currentTick - oldest.Value.Since >= TimeoutTicks)
             Complete(oldest, index: 0);
     }
 

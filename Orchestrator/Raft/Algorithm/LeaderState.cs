@@ -76,7 +76,7 @@ internal sealed class LeaderState
     public void Send()
     {
         if (_reads.IsRoundDue && HasCommittedInTerm)
-            _reads.Begin(++_round);
+            _reads.BeginRound(++_round);
         _replication.SendAll(_round);
         ConfirmReads();
     }
@@ -95,7 +95,7 @@ internal sealed class LeaderState
     }
 
     /// <summary>Records that a caller on that member is waiting for the latest entry to commit.</summary>
-    public void MarkAwaited(MemberId member) => _table.Find(member)?.Awaited = _state.Log.Last.Index;
+    public void MarkAwaited(MemberId member) => _table.Find(member)?.AwaitedIndex = _state.Log.Last.Index;
 
     public ProposeResult ChangeMembership(Membership next)
     {

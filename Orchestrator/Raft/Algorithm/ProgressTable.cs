@@ -30,7 +30,7 @@ internal sealed class ProgressTable(RaftState state)
                 _members.Add(new ReplicationProgress(member.Id, state.Log.Last.Index + 1));
         }
         foreach (var progress in _members)
-            progress.Awaited = state.Log.Last.Index; // every peer is notified as soon as the change commits
+            progress.AwaitedIndex = state.Log.Last.Index; // every peer is notified as soon as the change commits
         _selfVotes = membership.IsVoter(state.Self);
         _voters = [.. _members.Where(progress => membership.IsVoter(progress.Id))];
     }

@@ -23,7 +23,7 @@ internal sealed class ReadRounds(RaftState state)
             Reply(read); // index 0 rejects the read
     }
 
-    public void Begin(ulong round)
+    public void BeginRound(ulong round)
     {
         foreach (var read in _waiting)
             _inFlight.Enqueue(read with { Round = round, Index = state.Commit });

@@ -64,7 +64,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     /// </summary>
     private bool NeedsCommitUpdate(ReplicationProgress progress) =>
         progress.SentCommit < state.Commit && progress.State == ProgressState.Replicating
-        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.Awaited)
+        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.AwaitedIndex)
         && progress.HasCapacity(state.Options);
 
     private void SendEntries(ReplicationProgress progress, ulong round)

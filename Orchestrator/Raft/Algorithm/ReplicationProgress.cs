@@ -43,7 +43,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public bool IsCommitUpdateDue { get; set; }
 
     /// <summary>The last index whose commit a caller on the peer may be waiting for.</summary>
-    public ulong Awaited { get; set; }
+    public ulong AwaitedIndex { get; set; }
 
     /// <summary>The progress of the snapshot transfer; null if none has begun.</summary>
     public SnapshotCursor? Cursor { get; set; }

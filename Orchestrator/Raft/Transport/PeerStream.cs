@@ -104,7 +104,7 @@ internal sealed class PeerStream : IDisposable
                 batch.Add(PeerCodec.ToFrame(more));
             await body.WriteAsync(batch.Written, ct);
             await body.FlushAsync(ct);
-            batch.Clear(keptBytes: 4 * _options.WriteBytes); // release the buffer after a large message
+            batch.Clear(maxKeptBufferBytes: 4 * _options.WriteBytes); // release the buffer after a large message
         }
     }
 }

@@ -41,7 +41,7 @@ internal sealed class ReplayedAutoscaler(TimeSpan startDelay, TimeSpan? predicts
         }
         return _autoscaler.Decide(new(now, sample.Replicas, [new(Target, used, sample.Ready)])
         {
-            Floor = _forecast?.FloorAt(now, Policy, Spec, sample.Replicas) ?? 0,
+            ForecastMinimum = _forecast?.FloorAt(now, Policy, Spec, sample.Replicas) ?? 0,
         }).To;
     }
 }

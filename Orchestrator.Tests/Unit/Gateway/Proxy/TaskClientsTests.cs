@@ -18,7 +18,7 @@ public sealed class TaskClientsTests
         var site = new ProxyService { Id = new("site"), Namespace = "blue" };
         var clients = new TaskClients(
         [
-            new() { Subnets = ["10.0.1.0/24"], Namespace = "blue", Sites = [site.Id] },
+            new() { Subnets = ["10.0.1.0/24"], Namespace = "blue", ReachableServices = [site.Id] },
             new() { Subnets = ["10.0.2.0/24"], Namespace = "red" }, new() { Subnets = ["10.0.3.0/24"] },
         ]);
         var origin = task is null ? null : new TaskOrigin(IPAddress.Parse(task), IPAddress.Parse("10.91.0.1"));

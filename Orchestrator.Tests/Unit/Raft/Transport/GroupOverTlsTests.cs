@@ -90,7 +90,7 @@ public sealed class GroupOverTlsTests
             var options = new RaftNodeOptions { Directory = directory, Node = self.Node, Address = self.Address };
             Node = RaftNode.Open(options, new RaftContext(Machine, NullLogger.Instance, TimeProvider.System)
             {
-                Transport = host.Transport, IfNew = new NewMember(host.Id, first),
+                Transport = host.Transport, InitialMember = new NewMember(host.Id, first),
             });
             host.Receiver = new PeerReceiver(() => Node.Status, Node.ReceiveAsync, host.Options);
             _loop = Node.RunAsync(_stop.Token);

@@ -157,7 +157,7 @@ internal sealed class AgentProcess
         foreach (var container in listed.Values.Where(container => _hasCompleteSet && !_tasks.ContainsKey(container.TaskId.Value)))
         {
             _unclaimed[container.TaskId] = [container];
-            Add(TaskRecord.Leftover(container.TaskId, container.ContainerId), isFresh: false);
+            Add(TaskRecord.ForOrphanedContainer(container.TaskId, container.ContainerId), isFresh: false);
         }
     }
 }

@@ -89,7 +89,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
     {
         Step.Prepare => cluster.Random.Next(50, cluster.IsHealed ? 500 : 8000),
         Step.Stop or SuspendTask =>
-            cluster.Random.Next(20, cluster.IsHealed ? 1000 : (int)task.Grace.TotalMilliseconds),
+            cluster.Random.Next(20, cluster.IsHealed ? 1000 : (int)task.StopGracePeriod.TotalMilliseconds),
         Step.Start or Step.Remove => cluster.Random.Next(20, 500),
         _ => cluster.Random.Next(1, 50),
     });

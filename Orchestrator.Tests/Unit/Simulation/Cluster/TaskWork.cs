@@ -91,8 +91,8 @@ internal sealed class TaskWork
                 return;
             _call = null;
             Update(error is null
-                ? TaskProgress.Succeed(View, call, found)
-                : TaskProgress.Fail(View, call, error, new Moment(_agent.Now, 0)));
+                ? TaskProgress.ApplySuccess(View, call, found)
+                : TaskProgress.ApplyFailure(View, call, error, new Moment(_agent.Now, 0)));
             RunSteps();
         });
     }

@@ -12,8 +12,8 @@ internal static class CutoverClaim
 {
     /// <summary>Applies a command's first change to a service. Fails if the service changed after planning.</summary>
     public static Task ClaimAsync(
-        this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
-        old.ChangeServiceAsync(service.Id, spec =>
+        this OldSwarmClient swarm, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
+        swarm.ChangeServiceAsync(service.Id, spec =>
         {
             var current = new OldService(service.Current, spec);
             if (current.Record?.Owner != service.Record?.Owner || current.Record?.Phase != service.Record?.Phase)
@@ -24,18 +24,18 @@ internal static class CutoverClaim
         }, ct);
 
     public static Task ChangeClaimedAsync(
-        this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
-        old.ChangeServiceAsync(
+        this OldSwarmClient swarm, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
+        swarm.ChangeServiceAsync(
             service.Id, spec => IsClaimed(service, spec) ? Claim(service, change(spec)) : throw ClaimLost(service), ct);
 
-    public static async Task<bool> IsClaimedAsync(this OldSwarmClient old, OldService service, CancellationToken ct) =>
-        IsClaimed(service, await old.ReadSpecAsync(service.Id, ct));
+    public static async Task<bool> IsClaimedAsync(this OldSwarmClient swarm, OldService service, CancellationToken ct) =>
+        IsClaimed(service, await swarm.ReadSpecAsync(service.Id, ct));
 
     public static async Task RequireClaimsAsync(
-        this OldSwarmClient old, IEnumerable<OldService> services, CancellationToken ct)
+        this OldSwarmClient swarm, IEnumerable<OldService> services, CancellationToken ct)
     {
         foreach (var service in services)
-            if (!await old.IsClaimedAsync(service, ct))
+            if (!await swarm.IsClaimedAsync(service, ct))
                 throw ClaimLost(service);
     }
 

@@ -140,18 +140,18 @@ internal static class ImportCommands
         state = await import.ReadAsync(ct);
         foreach (var plan in plans)
             plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, checksPlacement: true, ct));
-        import.Require(plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
+        import.RequireAccepted(plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
         foreach (var group in plans)
         {
             // Tasks may have moved while the earlier groups were cut over.
             state = await import.ReadAsync(ct);
             foreach (var plan in CutoverPlan.For(state, group.Units).Where(plan => plan.Services.Count > 0))
             {
-                import.Require(OpenFindings(plan), $"{plan.Title} has open points, so it was not stopped");
+                import.RequireAccepted(OpenFindings(plan), $"{plan.Title} has open points, so it was not stopped");
                 await new StackCutover(import, state.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
                 run.Error.WriteLine(
-                    $"To return to Swarm: swarmnet import rollback {import.Source} {string.Join(' ', plan.Units)}");
+                    $"To return to Swarm: swarmnet import rollback {import.SourceArguments} {string.Join(' ', plan.Units)}");
             }
         }
         return ExitCode.Ok;
@@ -168,8 +168,8 @@ internal static class ImportCommands
         await import.Old.RemoveReadersAsync(ct);
         var plan = new SwarmRollbackPlan(state, NamedUnits(run) ?? [.. state.Units]);
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
-        import.Require(
-            plan.Findings.Where(finding => finding.Blocks || plan.Removed.Count > 0),
+        import.RequireAccepted(
+            plan.Findings.Where(finding => finding.Blocks || plan.ServicesToRemove.Count > 0),
             "the rollback has open points, so nothing was changed");
         foreach (var unit in run.Arguments.Except(plan.Units))
             import.Log($"{unit} is not cut over.");

@@ -21,12 +21,12 @@ internal sealed class ImportRun : IDisposable
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
 
-    private readonly HashSet<string> _given;
+    private readonly HashSet<string> _givenFlags;
 
     /// <param name="flags">the command's flags; reading any other flag would throw</param>
     public ImportRun(Invocation run, IEnumerable<Option> flags)
     {
-        (Run, _given) = (run, [.. flags.Select(flag => flag.Name).Where(run.IsGiven)]);
+        (Run, _givenFlags) = (run, [.. flags.Select(flag => flag.Name).Where(run.IsGiven)]);
         if (run.Address.Namespace is not (null or "default"))
             throw CliException.Usage(
                 "a swarm can be imported only into the default namespace", null,
@@ -34,7 +34,7 @@ internal sealed class ImportRun : IDisposable
         if (List(AcceptFlag).Except(ImportRisks.All).FirstOrDefault() is { } unknown)
             throw CliException.Usage(
                 $"{AcceptFlag} {unknown}: unknown warning", null, "The plan shows the value next to each warning.");
-        Timeout = (_given.Contains("--timeout") ? ConvergenceOptions.Timeout(run) : null) ?? DefaultTimeout;
+        Timeout = (_givenFlags.Contains("--timeout") ? ConvergenceOptions.Timeout(run) : null) ?? DefaultTimeout;
         var from = run.Text(FromFlag) ?? throw CliException.Usage(
             $"{FromFlag} is required", null, $"On a manager of the old swarm: {FromFlag} unix:///var/run/docker.sock");
         Old = new OldSwarmClient(
@@ -58,7 +58,7 @@ internal sealed class ImportRun : IDisposable
     public TimeSpan Timeout { get; }
 
     /// <summary>The flags that a suggested command needs in order to reach the same swarm.</summary>
-    public string Source => $"{FromFlag} {Run.Text(FromFlag)}"
+    public string SourceArguments => $"{FromFlag} {Run.Text(FromFlag)}"
         + (Run.Text(CertificatesFlag) is { } path ? $" {CertificatesFlag} {path}" : "");
 
     public async Task<ImportState> ReadAsync(CancellationToken ct)
@@ -71,7 +71,7 @@ internal sealed class ImportRun : IDisposable
         var state = new ImportState(old, cluster)
         {
             AssumedDown = List(AssumeDownFlag).ToHashSet(),
-            VolumeChoices = _given.Contains(VolumeFlag)
+            VolumeChoices = _givenFlags.Contains(VolumeFlag)
                 ? Run.Map(VolumeFlag)!
                 : ImmutableDictionary<string, string>.Empty,
         };
@@ -84,14 +84,14 @@ internal sealed class ImportRun : IDisposable
     }
 
     /// <exception cref="CliException">something is blocked, or a warning is not accepted</exception>
-    public void Require(IEnumerable<ImportFinding> findings, string message)
+    public void RequireAccepted(IEnumerable<ImportFinding> findings, string message)
     {
-        var open = findings.Where(x => x.Blocks || (x.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
+        var unresolved = findings.Where(x => x.Blocks || (x.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
             .Distinct().ToList();
-        if (open.Count > 0)
-            throw new CliException(ExitCode.Conflict, message, string.Join('\n', open), open.Exists(x => x.Blocks)
+        if (unresolved.Count > 0)
+            throw new CliException(ExitCode.Conflict, message, string.Join('\n', unresolved), unresolved.Exists(x => x.Blocks)
                 ? "Remove the causes, then run the command again."
-                : $"To continue anyway, add: {AcceptFlag} {string.Join(',', open.Select(x => x.Risk).Distinct())}");
+                : $"To continue anyway, add: {AcceptFlag} {string.Join(',', unresolved.Select(x => x.Risk).Distinct())}");
     }
 
     public void Log(string line)
@@ -115,10 +115,10 @@ internal sealed class ImportRun : IDisposable
 
     /// <summary>Runs steps that leave stacks stopped on failure, and adds recovery commands to the error.</summary>
     /// <param name="units">what is migrated: the names of stacks, and of services outside a stack</param>
-    public async Task GuardAsync(IEnumerable<string> units, Func<Task> steps)
+    public async Task RunWithRecoveryAdviceAsync(IEnumerable<string> units, Func<Task> steps)
     {
-        var arguments = $"{Source} {string.Join(' ', units)}";
-        var auth = _given.Contains(ImageFlags.WithAuth) ? $"{ImageFlags.WithAuth} " : "";
+        var arguments = $"{SourceArguments} {string.Join(' ', units)}";
+        var auth = _givenFlags.Contains(ImageFlags.WithAuth) ? $"{ImageFlags.WithAuth} " : "";
         var recovery = $"To finish in swarmnet: swarmnet import cutover {auth}{arguments}\n"
             + $"To return to Swarm: swarmnet import rollback {arguments}";
         try
@@ -139,5 +139,5 @@ internal sealed class ImportRun : IDisposable
     public void Dispose() => Old.Dispose();
 
     private IEnumerable<string> List(string flag) =>
-        (_given.Contains(flag) ? Run.List(flag) : []).SelectMany(text => text.Split(','));
+        (_givenFlags.Contains(flag) ? Run.List(flag) : []).SelectMany(text => text.Split(','));
 }

@@ -41,7 +41,7 @@ internal static class ManagerCheck
         CancellationToken ct)
     {
         var (subject, runningInSwarm) = ($"service {move.Old.Name}", move.Record.Running);
-        var spec = WithExistingObjects(move, cluster);
+        var spec = WithoutMissingReferences(move, cluster);
         var placement = await run.Api.PlanPlacementAsync(spec, ct); // also validates the spec with its real mounts
         // Once the service has left Swarm, swarmnet knows the nodes of its volumes and needs no constraint.
         if (move.DataHosts.Count > 0 && !move.Old.HasLeftSwarm)
@@ -72,7 +72,7 @@ internal static class ManagerCheck
     private static bool WritesToHost(OldService service, NewCluster cluster) =>
         TaskStorage.Of(service, cluster).Any(storage => storage is { IsOnHost: true, Mount.ReadOnly: false });
 
-    private static ServiceSpecDto WithExistingObjects(ServiceMove move, NewCluster cluster)
+    private static ServiceSpecDto WithoutMissingReferences(ServiceMove move, NewCluster cluster)
     {
         var spec = WithIds(move.Spec, cluster);
         spec.TaskTemplate!.Networks =

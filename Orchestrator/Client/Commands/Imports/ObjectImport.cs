@@ -16,25 +16,25 @@ internal static class ObjectImport
         ImportRun import, ImportState state, ObjectPlan plan, IEnumerable<ImportFinding> others, CancellationToken ct)
     {
         var sources = new SecretSources(import);
-        var data = sources.ReadFiles(state.Old);
-        var byReadable = plan.Secrets.Where(secret => !data.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
+        var secretData = sources.ReadFiles(state.Old);
+        var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
         await import.Old.RemoveReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
-        import.Require(
+        import.RequireAccepted(
             [
-                .. others, .. plan.Findings, .. byReadable[false].Where(plan.IsUsed).Select(SecretSources.Missing),
-                .. await DifferingAsync(import, state, data, ct),
+                .. others, .. plan.Findings, .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
+                .. await FindDifferingSecretsAsync(import, state, secretData, ct),
             ],
             "the import has open points, so nothing was changed");
-        foreach (var secret in byReadable[false])
+        foreach (var secret in missingByReadability[false])
             import.Run.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
-        if (byReadable[true].ToList() is [_, ..] unread)
+        if (missingByReadability[true].ToList() is [_, ..] unread)
             foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, unread, ct))
-                data[name] = value;
-        await ApplyAsync(import, plan, data, ct);
+                secretData[name] = value;
+        await ApplyAsync(import, plan, secretData, ct);
     }
 
     private static async Task ApplyAsync(
-        ImportRun import, ObjectPlan plan, Dictionary<string, byte[]> data, CancellationToken ct)
+        ImportRun import, ObjectPlan plan, Dictionary<string, byte[]> secretData, CancellationToken ct)
     {
         var api = import.Run.Api;
         foreach (var (node, added) in plan.Labels)
@@ -54,16 +54,16 @@ internal static class ObjectImport
             import.Log($"Creating config {config.Name}");
             await api.CreateFileAsync(TaskFileClient.Config, config, ct);
         }
-        foreach (var secret in plan.Secrets.Select(item => item.Spec).Where(item => data.ContainsKey(item.Name!)))
+        foreach (var secret in plan.Secrets.Select(item => item.Spec).Where(item => secretData.ContainsKey(item.Name!)))
         {
             import.Log($"Creating secret {secret.Name}");
             await api.CreateFileAsync(
-                TaskFileClient.Secret, secret with { Data = data[secret.Name!], Driver = null }, ct);
+                TaskFileClient.Secret, secret with { Data = secretData[secret.Name!], Driver = null }, ct);
         }
     }
 
     /// <summary>Compares existing secrets with their files: a no-op update is refused if the data differs.</summary>
-    private static async Task<List<ImportFinding>> DifferingAsync(
+    private static async Task<List<ImportFinding>> FindDifferingSecretsAsync(
         ImportRun import, ImportState state, Dictionary<string, byte[]> files, CancellationToken ct)
     {
         var findings = new List<ImportFinding>();

@@ -23,7 +23,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             credentials[move.Old.Name] = Run.IsOn(ImageFlags.WithAuth)
                 ? await ImagePinning.CredentialsAsync(Run, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
                 : null;
-        await import.GuardAsync(plan.Units, async () =>
+        await import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
         {
             await StopAsync(ct);
             foreach (var (name, node, host) in plan.Bindings)
@@ -46,7 +46,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
             // Hold is a constraint that no node meets, so Swarm stops the tasks.
-            await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.Hold]), ct);
+            await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Imports;
 /// to the nodes with their data, then restores their specs. A claim is a label that locks out other imports.</summary>
 internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
 {
-    public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
+    public Task RunAsync(CancellationToken ct) => import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
     {
         // The claim also saves the service ids and bind mount nodes, which are lost with swarmnet's services.
         foreach (var step in plan.Services)
@@ -17,7 +17,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         {
             import.Log($"Starting Swarm service {step.Old.Name}"
                 + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(old.NodeName))}" : ""));
-            await (step.IsPerSlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
+            await (step.IsPerSlot ? StartSlotsAsync(step, ct) : PinAndScaleAsync(step, replicas: null, ct));
         }
         if (plan.Services.Exists(step => step.IsPerSlot))
             await import.Old.PauseOnlyAsync([], ct); // resumes the nodes that were paused to place slots
@@ -31,7 +31,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         if (plan.Unplanned(services) is { } added)
             throw new CliException(
                 ExitCode.Conflict, $"another command has just created service {added.Spec.Name} in swarmnet");
-        foreach (var service in plan.Removed)
+        foreach (var service in plan.ServicesToRemove)
         {
             import.Log($"Removing service {service.Spec.Name} from swarmnet");
             await import.Run.Api.RemoveServiceAsync(service.Id, ct);
@@ -40,11 +40,11 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         {
             var tasks = await import.Old.ReadTasksAsync(token);
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
-            return plan.NewLeftovers(cluster).Concat(plan.OldLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
+            return plan.SwarmnetLeftovers(cluster).Concat(plan.SwarmLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
         }, ct);
     }
 
-    private Task StartAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
+    private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
         step.Old,
         spec => (step.Record with { Phase = CutoverPhase.Returning })
             .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode),
@@ -59,7 +59,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         var current = isResumed ? (int)(step.Old.Current.Spec.Mode?.Replicated?.Replicas ?? 0) : 0;
         if (current == 0)
         {
-            await StartAsync(step, replicas: 0, ct);
+            await PinAndScaleAsync(step, replicas: 0, ct);
             await import.WaitAsync($"the slots of {step.Old.Name} to be free", async token =>
                 (await import.Old.ReadTasksAsync(token)).TasksOf(step.Old)
                     .Where(task => task.DesiredState is "ready" or "running").Select(task => $"slot {task.Slot}"), ct);
@@ -76,7 +76,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         {
             var node = step.Record.SlotNodes[slot - 1]; // empty if the slot has no data
             await import.Old.PauseOnlyAsync(node.Length == 0 ? [] : [.. step.Nodes.Except([node])], ct);
-            await StartAsync(step, replicas: slot, ct);
+            await PinAndScaleAsync(step, replicas: slot, ct);
             await import.WaitAsync($"slot {slot} of {step.Old.Name} to be placed", async token =>
                 IsPlaced(await import.Old.ReadTasksAsync(token), step, slot)
                     ? []
@@ -85,7 +85,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         catch (Exception e) when (e is CliException or OperationCanceledException)
         {
             // Scale down first: once the nodes are resumed, the waiting task could start on the wrong one.
-            await StartAsync(step, replicas: slot - 1, CancellationToken.None);
+            await PinAndScaleAsync(step, replicas: slot - 1, CancellationToken.None);
             await import.Old.PauseOnlyAsync([], CancellationToken.None);
             throw;
         }
@@ -105,7 +105,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
             foreach (var step in pending)
                 if (step.MisplacedSlot(now) is { } reason)
                 {
-                    await StartAsync(step, replicas: 0, token);
+                    await PinAndScaleAsync(step, replicas: 0, token);
                     throw new CliException(ExitCode.Failed, $"Swarm service {step.Old.Name} was stopped again", reason);
                 }
             foreach (var step in pending.FindAll(step => step.WaitReason(now) is null))

@@ -76,7 +76,7 @@ internal sealed class ApplySteps
 
     /// <summary>Workloads that are not targets, but would lose a volume or host path that they mount now.</summary>
     public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
-        .Where(spec => !IsTarget(spec.Labels) && DataOf(LiveService(spec.Name)!.Spec).Except(DataOf(spec)).Any());
+        .Where(spec => !IsTarget(spec.Labels) && MountSourcesOf(LiveService(spec.Name)!.Spec).Except(MountSourcesOf(spec)).Any());
 
     /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
     public IEnumerable<string> MissingPolicies => _after.Invalid
@@ -96,7 +96,7 @@ internal sealed class ApplySteps
         }
 
         static IEnumerable<string?> Sources(AppliedPlan plan) =>
-            plan.Stack.Services.SelectMany(service => DataOf(service.Spec));
+            plan.Stack.Services.SelectMany(service => MountSourcesOf(service.Spec));
     }
 
     /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
@@ -126,7 +126,7 @@ internal sealed class ApplySteps
     private bool BelongsToDeletedObject(TaskFileDto file) => StackNames.Of(file.Spec.Labels) == StackNames.Applied
         && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels));
 
-    private static IEnumerable<string?> DataOf(ServiceSpecDto spec) => spec.Mounts()
+    private static IEnumerable<string?> MountSourcesOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
         .Select(mount => mount.Source).Where(source => source is not null);
 
@@ -140,8 +140,8 @@ internal sealed class ApplySteps
             ServiceNames = names,
             Backups = _after.Stack.Backups.RemoveAll(backup => !_targets.Contains(backup.Origin)),
             Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
-            Secrets = Files(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
-            Configs = Files(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
+            Secrets = FilesToSend(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
+            Configs = FilesToSend(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
         };
     }
 
@@ -196,7 +196,7 @@ internal sealed class ApplySteps
         || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
 
     /// <summary>The files of targets, and the other files that the services use, as external references.</summary>
-    private ImmutableArray<PlannedFile> Files(
+    private ImmutableArray<PlannedFile> FilesToSend(
         ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
         Func<ServiceSpecDto, IEnumerable<string>> mounted, Func<ServiceSpecDto, string, bool> isUsed)
     {

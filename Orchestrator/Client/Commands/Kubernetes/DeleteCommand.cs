@@ -34,7 +34,7 @@ internal static class DeleteCommand
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var dryRun = KubectlFlags.DryRunSuffix(run);
+        var dryRunSuffix = KubectlFlags.DryRunSuffix(run);
         var names = KubeName.Parse(run.Arguments);
         var hasFiles = run.Has(KubectlFlags.Files);
         if (hasFiles ? run.Arguments.Count > 0 : names.Count == 0)
@@ -49,22 +49,22 @@ internal static class DeleteCommand
             : names.Select(name => (Ns: name.Kind == KubeKind.Namespace ? name.Name : targets.Current, Name: name));
         var deletions = new List<Deletion>();
         foreach (var group in groups.Distinct().GroupBy(pair => pair.Ns, pair => pair.Name))
-            deletions.Add(await PreviewAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
+            deletions.Add(await PlanAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
         await AppliedNamespace.DeployAsync(
-            [.. deletions.Select(obj => obj.Change).OfType<AppliedNamespace>()], dryRun is not null, ct);
-        return await FinishAllAsync(run, targets, deletions, dryRun, ct);
+            [.. deletions.Select(obj => obj.Change).OfType<AppliedNamespace>()], dryRunSuffix is not null, ct);
+        return await FinishAllAsync(run, targets, deletions, dryRunSuffix, ct);
     }
 
     /// <summary>Reports every failure. The first failure sets the exit code.</summary>
     private static async Task<int> FinishAllAsync(
-        Invocation run, TargetNamespaces targets, List<Deletion> deletions, string? dryRun, CancellationToken ct)
+        Invocation run, TargetNamespaces targets, List<Deletion> deletions, string? dryRunSuffix, CancellationToken ct)
     {
         var exitCode = ExitCode.Ok;
         foreach (var deletion in deletions)
             foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace)) // namespaces last
                 try
                 {
-                    await FinishAsync(run, targets, deletion, name, dryRun, ct);
+                    await FinishAsync(run, targets, deletion, name, dryRunSuffix, ct);
                 }
                 catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
                 {
@@ -76,7 +76,7 @@ internal static class DeleteCommand
     }
 
     /// <param name="onlyApplied">true for manifests, which do not name the stack that they were deployed as</param>
-    private static async Task<Deletion> PreviewAsync(
+    private static async Task<Deletion> PlanAsync(
         TargetNamespaces targets, string ns, IReadOnlyList<KubeName> names, bool onlyApplied, CancellationToken ct)
     {
         if (!targets.Exists(ns))
@@ -103,21 +103,21 @@ internal static class DeleteCommand
 
     /// <summary>Reports one name. A workload's pod or a namespace is not in the plan, and is deleted here.</summary>
     private static async Task FinishAsync(
-        Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRun,
+        Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRunSuffix,
         CancellationToken ct)
     {
         var (isFound, hasNamespace) = (deletion.Found.Contains(name), deletion.Change is not null);
         if (!isFound && name.Kind == KubeKind.Pod && hasNamespace && !run.Has(KubectlFlags.Files))
-            isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRun is not null, ct);
+            isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRunSuffix is not null, ct);
         var dataNote = name.Kind == KubeKind.Claim && hasNamespace
-            ? await DataNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
+            ? await KeptVolumeNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
             : null;
         if (!isFound && !run.IsOn(IgnoreMissing))
             throw name.NotFound(dataNote ?? HintFor(name, deletion.Change?.State ?? new StackState()));
-        if (isFound && name.Kind == KubeKind.Namespace && dryRun is null)
+        if (isFound && name.Kind == KubeKind.Namespace && dryRunSuffix is null)
             await RemoveNamespaceAsync(targets, name.Name, ct);
         if (isFound)
-            run.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRun}");
+            run.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRunSuffix}");
         await run.Out.FlushAsync(ct);
         if (dataNote is not null)
             run.Error.WriteLine(targets.In(deletion.Ns).Hints.Apply(dataNote));
@@ -125,7 +125,7 @@ internal static class DeleteCommand
             run.Error.WriteLine($"No data of {name} was deleted.");
     }
 
-    private static async Task<string?> DataNoteAsync(Invocation run, KubeName claim, bool isFound, CancellationToken ct)
+    private static async Task<string?> KeptVolumeNoteAsync(Invocation run, KubeName claim, bool isFound, CancellationToken ct)
     {
         if ((await run.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name))
             return $"The data of {claim} is kept in volume {claim.Name}, and a new claim of that name gets it again. "

@@ -24,14 +24,14 @@ internal static class ExistingObjects
         IEnumerable<ExistingObject> OfFiles(string kind, IEnumerable<TaskFileDto> files) =>
             from file in files
             where StackNames.Of(file.Spec.Labels) != stack
-            let owner = OwnerOf(ns, kind, file.Spec)
+            let owner = ObjectOf(ns, kind, file.Spec)
             where owner is not null
             group file.Spec.Name! by owner into names
             select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
     }
 
     /// <summary>The Secret or ConfigMap in the file's Kind/name label or, outside a stack, in its name.</summary>
-    private static ExistingObject? OwnerOf(string ns, string kind, TaskFileSpecDto file)
+    private static ExistingObject? ObjectOf(string ns, string kind, TaskFileSpecDto file)
     {
         var stack = StackNames.Of(file.Labels);
         if (StackNames.OriginOf(file.Labels)?.Split('/') is [var labelKind, var name])

@@ -43,7 +43,7 @@ internal static class GetCommand
     {
         var output = run.Choice(Output, "wide", "name", "json");
         var matches = run.Read(Selector, run.Text(Selector) ?? "", SelectorSyntax.Parse);
-        var (kinds, names) = Requested(run.Arguments);
+        var (kinds, names) = ParseKindsAndNames(run.Arguments);
         if (names.Count > 0 && (run.Has(Selector) || run.IsOn(AllFlag)))
             throw CliException.Usage($"names cannot be combined with {Selector} or {AllFlag}");
         var current = run.IsOn(AllFlag) ? null : await TargetNamespaces.CurrentAsync(run, ct);
@@ -88,16 +88,16 @@ internal static class GetCommand
     private static async Task<string[]> NamespacesAsync(Invocation run, CancellationToken ct) =>
         [.. (await run.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).Order(StringComparer.Ordinal)];
 
-    private static (IReadOnlyList<KubeKind> Kinds, IReadOnlyList<KubeName> Names) Requested(
+    private static (IReadOnlyList<KubeKind> Kinds, IReadOnlyList<KubeName> Names) ParseKindsAndNames(
         IReadOnlyList<string> arguments)
     {
         var hasOnlyKinds = arguments is [var only] && !only.Contains('/', StringComparison.Ordinal);
         var names = hasOnlyKinds ? [] : KubeName.Parse(arguments);
         var kinds = (names.Count > 0 ? names.Select(name => name.Kind) : arguments[0].Split(',')
             .SelectMany(word => word == All ? KubeKind.Listed : [KubeKind.Parse(word)])).Distinct().ToList();
-        if (kinds.Find(kind => !KubeKind.Listed.Contains(kind)) is not { } other)
+        if (kinds.Find(kind => !KubeKind.Listed.Contains(kind)) is not { } unsupported)
             return (kinds, names);
-        var command = other.Name switch
+        var command = unsupported.Name switch
         {
             "Secret" => "secret ls",
             "ConfigMap" => "config ls",
@@ -106,7 +106,7 @@ internal static class GetCommand
             "Namespace" or "ResourceQuota" => "namespace ls",
             _ => "get --help",
         };
-        throw CliException.Usage($"\"swarmnet get\" does not list {other.Plural}", null, $"See: swarmnet {command}");
+        throw CliException.Usage($"\"swarmnet get\" does not list {unsupported.Plural}", null, $"See: swarmnet {command}");
     }
 
     private static JsonObject ToJson(IEnumerable<KubeRow> rows) => new()

@@ -28,10 +28,10 @@ internal sealed class HelmRelease
     private readonly bool _isInstalling;
     private readonly bool _repeatsRelease;
 
-    /// <param name="missed">an earlier plan for which <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
-    public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? missed = null)
+    /// <param name="firstAttempt">an earlier plan for which <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
+    public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
     {
-        (_namespace, _forcesUpgrade) = (ns, missed is not null);
+        (_namespace, _forcesUpgrade) = (ns, firstAttempt is not null);
         _live = state.Services.Where(service => StackNames.Of(service) == ns.Stack.Name)
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
         Plan = ns.Stack with { IsFromManifests = true };
@@ -43,12 +43,12 @@ internal sealed class HelmRelease
             Plan = WithExistingHookData(state);
         if (!Plan.Services.Any(IsHookJob))
             return;
-        _digest = missed?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
+        _digest = firstAttempt?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
         var repeatsInstall = !_forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallDigest);
         if (_isInstalling || repeatsInstall)
             _action = HelmHook.Install;
         _repeatsRelease = repeatsInstall || ReusesHookRun();
-        Plan = Plan with { Services = [.. Ordered()] };
+        Plan = Plan with { Services = [.. ServicesInHookOrder()] };
     }
 
     public StackPlan Plan { get; }
@@ -56,9 +56,9 @@ internal sealed class HelmRelease
     /// <summary>The plan repeats the last release, but changes something that the digest does not cover: the value of
     /// a secret or config, a setting of a Service, or the image behind a tag.</summary>
     /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackSteps steps) => _repeatsRelease && !_isInstalling && HasOtherChanges(steps);
+    public bool NeedsUpgrade(StackSteps steps) => _repeatsRelease && !_isInstalling && HasChangesOutsideDigest(steps);
 
-    private static bool HasOtherChanges(StackSteps steps) =>
+    private static bool HasChangesOutsideDigest(StackSteps steps) =>
         steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
         || steps.Names.Any(step => step is { Before: not null, IsChange: true })
         || steps.Services.Any(HasNewImage)
@@ -139,7 +139,7 @@ internal sealed class HelmRelease
     }
 
     /// <summary>Pre-hooks, workloads, post-hooks. Awaited jobs are sent first, so that no old run counts.</summary>
-    private IEnumerable<PlannedService> Ordered()
+    private IEnumerable<PlannedService> ServicesInHookOrder()
     {
         string[] previous = [];
         foreach (var hook in HookJobsOf($"pre-{_action}"))

@@ -19,10 +19,10 @@ internal static class KubeServiceRows
         var spec = ServiceNameRules.WithDefaults(name.Spec);
         // Node ports are the backends' ingress ports. A port that targets a single replica takes precedence.
         var published = (
-            from entry in spec.Headless ? [] : spec.Services!
-            join service in services on SlotTargets.ServiceOf(entry) equals service.Spec.Name
+            from backend in spec.Headless ? [] : spec.Services!
+            join service in services on SlotTargets.ServiceOf(backend) equals service.Spec.Name
             from port in service.Endpoint.Ports ?? []
-            where port.PublishMode != "host" && SlotTargets.PortIncludes(port.Name, entry)
+            where port.PublishMode != "host" && SlotTargets.PortIncludes(port.Name, backend)
             orderby SlotTargets.IsSlotPort(port.Name) descending
             select port).ToList();
         var ports = spec.Ports!.Select(port => new KubePort(port.Port, port.TargetPort, port.Protocol!, published
@@ -53,7 +53,7 @@ internal static class KubeServiceRows
     private static KubeRow WithPorts(KubeRow row, string? address, KubePort[] ports, string? external)
     {
         address = address?.Split('/')[0];
-        var type = external is not null ? "ExternalName" : ports.Any(port => port.Node > 0) ? "NodePort" : "ClusterIP";
+        var type = external is not null ? "ExternalName" : ports.Any(port => port.NodePort > 0) ? "NodePort" : "ClusterIP";
         return row with
         {
             Cells =
@@ -61,7 +61,7 @@ internal static class KubeServiceRows
                 ("TYPE", type), ("CLUSTER-IP", address ?? KubeRow.None),
                 ("EXTERNAL-IP", external ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
                 ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port)
-                    + (port.Node > 0 ? $":{KubeRow.Count(port.Node)}" : "") + $"/{port.Protocol.ToUpperInvariant()}"))),
+                    + (port.NodePort > 0 ? $":{KubeRow.Count(port.NodePort)}" : "") + $"/{port.Protocol.ToUpperInvariant()}"))),
             ],
             Spec = new()
             {
@@ -71,12 +71,12 @@ internal static class KubeServiceRows
                 ["ports"] = new JsonArray([.. ports.Select(port => new JsonObject
                 {
                     ["port"] = port.Port, ["targetPort"] = port.Target, ["protocol"] = port.Protocol.ToUpperInvariant(),
-                    ["nodePort"] = port.Node > 0 ? port.Node : null,
+                    ["nodePort"] = port.NodePort > 0 ? port.NodePort : null,
                 })]),
             },
         };
     }
 
-    /// <param name="Node">0 if the port is not published</param>
-    private readonly record struct KubePort(uint Port, uint Target, string Protocol, uint Node);
+    /// <param name="NodePort">0 if the port is not published</param>
+    private readonly record struct KubePort(uint Port, uint Target, string Protocol, uint NodePort);
 }

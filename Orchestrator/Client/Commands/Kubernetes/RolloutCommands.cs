@@ -17,7 +17,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildStatus() => new(
         "rollout status", "Wait until all pods of a workload are up to date and ready.",
-        (run, ct) => EachAsync(run, workload => StatusAsync(run, workload, ct), acceptsKind: false, ct))
+        (run, ct) => ForEachWorkloadAsync(run, workload => StatusAsync(run, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout status deployment/web", "swarmnet rollout status --timeout 5m statefulset db"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -26,7 +26,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildUndo() => new(
         "rollout undo", "Restore an earlier pod template of a workload. Replicas, ports and domains stay as they are.",
-        (run, ct) => EachAsync(run, workload => UndoAsync(run, workload, ct), acceptsKind: false, ct))
+        (run, ct) => ForEachWorkloadAsync(run, workload => UndoAsync(run, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout undo deployment/web", "swarmnet rollout undo --to-revision 3 deployment web"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -35,7 +35,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildRestart() => new(
         "rollout restart", "Replace all pods of a workload through a rolling update.",
-        (run, ct) => EachAsync(run, workload => RestartAsync(run, workload, ct), acceptsKind: true, ct))
+        (run, ct) => ForEachWorkloadAsync(run, workload => RestartAsync(run, workload, ct), acceptsKind: true, ct))
     {
         Examples = ["swarmnet rollout restart deployment/web", "swarmnet rollout restart -n shop deployment"],
         Usage = "KIND [NAME...] | KIND/NAME...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -43,7 +43,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildHistory() => new(
         "rollout history", "List the stored revisions of a workload and the changes in each.",
-        (run, ct) => EachAsync(run, workload => HistoryAsync(run, workload, ct), acceptsKind: false, ct))
+        (run, ct) => ForEachWorkloadAsync(run, workload => HistoryAsync(run, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout history deployment/web"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -51,7 +51,7 @@ internal static class RolloutCommands
 
     /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>
     /// <param name="acceptsKind">a kind without a name selects all its workloads</param>
-    private static async Task<int> EachAsync(
+    private static async Task<int> ForEachWorkloadAsync(
         Invocation run, Func<KubeWorkload, Task<int>> act, bool acceptsKind, CancellationToken ct)
     {
         var names = KubeName.Parse(run.Arguments);
@@ -109,11 +109,11 @@ internal static class RolloutCommands
                 $"See: swarmnet rollout history {workload.Name}")
             : await PreviousAsync(run, service, ct)
                 ?? throw new CliException(ExitCode.Failed, $"{workload.Name} has no earlier pod template");
-        var isSame = HaveSamePods(earlier, service.Spec);
+        var isSame = HaveSameTemplate(earlier, service.Spec);
         if (!isSame)
         {
             var spec = FileIds.Fill(
-                WithPodsOf(earlier, service.Spec),
+                WithPodTemplateOf(earlier, service.Spec),
                 await CurrentIdsAsync(run, TaskFileClient.Secret, [.. earlier.SecretNames()], ct),
                 await CurrentIdsAsync(run, TaskFileClient.Config, [.. earlier.ConfigNames()], ct));
             await ServiceUpdateCalls.UpdateAsync(run, service with { Spec = spec }, rollback: false, auth: null, ct);
@@ -138,23 +138,23 @@ internal static class RolloutCommands
     /// <summary>Skips revisions that changed only the replicas, ports, domains, or secret and config IDs.</summary>
     private static async Task<ServiceSpecDto?> PreviousAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
-        if (service.PreviousSpec is { } previous && !HaveSamePods(previous, service.Spec))
+        if (service.PreviousSpec is { } previous && !HaveSameTemplate(previous, service.Spec))
             return previous;
         foreach (var revision in (await run.Api.ListRevisionsAsync(service.Id, ct)).Reverse().Skip(1))
             if (await run.Api.GetRevisionSpecAsync(service.Id, revision.Number, ct) is { } spec
-                && !HaveSamePods(spec, service.Spec))
+                && !HaveSameTemplate(spec, service.Spec))
                 return spec;
         return null;
     }
 
-    private static bool HaveSamePods(ServiceSpecDto earlier, ServiceSpecDto current) =>
-        SpecMerge.AreSame(WithoutIds(WithPodsOf(earlier, current)), WithoutIds(WithPodsOf(current, current)));
+    private static bool HaveSameTemplate(ServiceSpecDto earlier, ServiceSpecDto current) =>
+        SpecMerge.AreSame(WithoutIds(WithPodTemplateOf(earlier, current)), WithoutIds(WithPodTemplateOf(current, current)));
 
     private static ServiceSpecDto WithoutIds(ServiceSpecDto spec) => FileIds.Fill(
         spec, spec.SecretNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal),
         spec.ConfigNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal));
 
-    private static ServiceSpecDto WithPodsOf(ServiceSpecDto earlier, ServiceSpecDto current) => current with
+    private static ServiceSpecDto WithPodTemplateOf(ServiceSpecDto earlier, ServiceSpecDto current) => current with
     {
         // An update without a pod would keep the stored one.
         TaskTemplate = earlier.TaskTemplate! with { Pod = earlier.TaskTemplate.Pod ?? new PodDto() },
@@ -176,7 +176,7 @@ internal static class RolloutCommands
         // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
         if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written
             && written == ImagePinning.StripDigest(image) && written != image && !ImageFlags.MayBePreloaded(spec))
-            await ImagePinning.PinAsync(run, spec, isNamed: false, auth: null, image, ct);
+            await ImagePinning.PinAsync(run, spec, isExplicit: false, auth: null, image, ct);
         await ServiceUpdateCalls.UpdateAsync(run, workload.Service, rollback: false, auth: null, ct);
         run.Out.WriteLine($"{workload.Name} restarted");
         return ExitCode.Ok;

@@ -29,7 +29,7 @@ internal sealed record AddPlan(MembershipStep Membership)
 
     public IEnumerable<string> Describe(MachineFacts facts) => new[]
     {
-        Installation is { Copies: true } ? $"copy the binary to {facts.BinaryPath}" : null,
+        Installation is { CopiesBinary: true } ? $"copy the binary to {facts.BinaryPath}" : null,
         Packages.Count > 0 ? $"install the packages {string.Join(", ", Packages)}" : null,
         StartsDocker ? "enable and start Docker" : null,
         Installation?.Unit is not null ? $"write {facts.UnitPath}" : null,

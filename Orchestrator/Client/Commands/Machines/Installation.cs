@@ -2,7 +2,7 @@ namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>The steps that make a host run a given executable as its systemd service. Pure.</summary>
 /// <param name="Unit">the systemd unit to write; null if the unit is unchanged</param>
-internal sealed record Installation(MachineBinary Binary, bool Copies, string? Unit, bool Restarts)
+internal sealed record Installation(MachineBinary Binary, bool CopiesBinary, string? Unit, bool RestartsService)
 {
     private const long SpareBytes = 16 << 20;
 
@@ -40,7 +40,7 @@ internal sealed record Installation(MachineBinary Binary, bool Copies, string? U
         var isEdited = facts.UnitText.Length > 0 && MachineFiles.IsEdited(facts.UnitText, facts.BinaryPath);
         return new(
             binary, copies, isEdited || facts.UnitText == unit ? null : unit,
-            Restarts: copies || facts.RunningDigest != binary.Digest)
+            RestartsService: copies || facts.RunningDigest != binary.Digest)
         {
             Warning = isEdited
                 ? $"{facts.UnitPath} was edited and is kept; move the changes to a drop-in to get updates of the unit"

@@ -5,7 +5,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>One host of a <c>machine</c> command: its SSH connection, its facts, and its failure.</summary>
-internal sealed class Machine(SshAddress address, CliContext context, Action<string> report) : IDisposable
+internal sealed class Machine(SshAddress address, CliContext context, Action<string> printProgress) : IDisposable
 {
     private const string VersionPrefix = "Client: swarmnet ";
 
@@ -36,7 +36,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
 
     public ApiClient Api => _api ?? throw new InvalidOperationException("not connected");
 
-    public void Report(string progress) => report($"{Name}: {progress}");
+    public void Report(string progress) => printProgress($"{Name}: {progress}");
 
     public async Task ConnectAsync(CancellationToken ct)
     {
@@ -86,7 +86,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
     /// <summary>Puts the staged executable and the unit in place. The daemon keeps running.</summary>
     public async Task InstallAsync(Installation installation, CancellationToken ct)
     {
-        if (installation.Copies)
+        if (installation.CopiesBinary)
             await Shell.RunAsync("install the binary", ["replace_binary"], ct);
         if (installation.Unit is { } unit)
             await Shell.RunAsync("write the unit", ["write_unit", unit], ct);

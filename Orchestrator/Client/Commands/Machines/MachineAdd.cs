@@ -157,7 +157,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
     {
         if (plan.Installation is not { } installation)
             return;
-        if (installation.Copies)
+        if (installation.CopiesBinary)
             await machine.StageAsync(installation.Binary, ct);
         if (plan.Packages.Count > 0)
         {

@@ -42,11 +42,11 @@ internal sealed class MachineFirewalls(
         return new([.. AddressesOf(nodes.Where(node => node != self)), .. added.SelectMany(AddressesOf)], dataPort)
         {
             ClusterPort = isManager ? port : null,
-            UnencryptedPeers = [.. added.Where(other => Encrypts(machine) && !Encrypts(other)).SelectMany(AddressesOf)],
+            UnencryptedPeers = [.. added.Where(other => WillHaveWireGuard(machine) && !WillHaveWireGuard(other)).SelectMany(AddressesOf)],
         };
     }
 
-    private bool Encrypts(Machine machine) =>
+    private bool WillHaveWireGuard(Machine machine) =>
         machine.Facts.Has("wg") || plans[machine].Packages.Contains("wireguard-tools");
 
     /// <summary>Without a planned address, the daemon chooses one in the cluster's address family.</summary>

@@ -6,9 +6,9 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>Checks all hosts, then removes one at a time: workers first, and the connected manager last.</summary>
-/// <param name="named">the nodes that the arguments name, by their SSH destination</param>
+/// <param name="namedNodes">the nodes that the arguments name, by their SSH destination</param>
 internal sealed class MachineRemove(
-    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> named)
+    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> namedNodes)
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(1);
@@ -35,25 +35,25 @@ internal sealed class MachineRemove(
         var nodes = await cluster.ListNodesAsync(null, ct);
         using var group = new MachineGroup(
             run, run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
-        var named = run.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
+        var namedNodes = run.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
             text => MachineCommands.Resolve(text, nodes, records), text => MachineCommands.NodeNamed(text, nodes)!);
         await group.ConnectAsync(ct);
         group.ThrowIfFailed("No host was removed. For a host that is gone for good: swarmnet node rm --force NODE");
-        await new MachineRemove(run, group, records, cluster, named).RemoveAsync(ct);
+        await new MachineRemove(run, group, records, cluster, namedNodes).RemoveAsync(ct);
         return ExitCode.Ok;
     }
 
     private async Task RemoveAsync(CancellationToken ct)
     {
-        var apiNode = (await cluster.GetInfoAsync(ct)).Swarm.NodeId;
+        var connectedNodeId = (await cluster.GetInfoAsync(ct)).Swarm.NodeId;
         var order = group.All.OrderBy(machine => machine.Info?.Swarm.ControlAvailable == true)
-            .ThenBy(machine => machine.Info?.Swarm.NodeId == apiNode).ToList();
+            .ThenBy(machine => machine.Info?.Swarm.NodeId == connectedNodeId).ToList();
         var remaining = (await cluster.ListNodesAsync(null, ct)).ToList();
         var plans = new Dictionary<Machine, RemovalPlan>();
         foreach (var machine in order)
             await group.TryAsync(machine, async () =>
             {
-                var plan = plans[machine] = await PlanAsync(machine, remaining, apiNode, ct);
+                var plan = plans[machine] = await PlanAsync(machine, remaining, connectedNodeId, ct);
                 remaining.RemoveAll(node => node.Id == plan.Node?.Id);
                 foreach (var warning in plan.Warnings)
                     machine.Report($"warning: {warning}");
@@ -64,25 +64,25 @@ internal sealed class MachineRemove(
                 foreach (var step in plans[machine].Describe())
                     run.Out.WriteLine($"{machine.Name}: {step}");
         else
-            await RemoveInOrderAsync(order, apiNode, ct);
+            await RemoveInOrderAsync(order, connectedNodeId, ct);
     }
 
-    private async Task RemoveInOrderAsync(List<Machine> order, string apiNode, CancellationToken ct)
+    private async Task RemoveInOrderAsync(List<Machine> order, string connectedNodeId, CancellationToken ct)
     {
         foreach (var machine in order)
         {
             // Planned again: volumes and managers may have changed while earlier hosts were drained.
             await group.TryAsync(machine, async () => await RemoveAsync(
-                machine, await PlanAsync(machine, await cluster.ListNodesAsync(null, ct), apiNode, ct), ct));
+                machine, await PlanAsync(machine, await cluster.ListNodesAsync(null, ct), connectedNodeId, ct), ct));
             group.ThrowIfFailed("The removal has stopped. Run the command again for the remaining hosts, or undo a "
                 + "drain: swarmnet node update --availability active NODE");
         }
     }
 
     private async Task<RemovalPlan> PlanAsync(
-        Machine machine, IReadOnlyList<NodeDto> nodes, string apiNode, CancellationToken ct)
+        Machine machine, IReadOnlyList<NodeDto> nodes, string connectedNodeId, CancellationToken ct)
     {
-        var expected = named[machine.Address].ToList();
+        var expected = namedNodes[machine.Address].ToList();
         var node = RemovalPlanner.NodeOf(machine.Facts, machine.Info, nodes, other =>
             expected is [var first, ..] ? other.Id == first.Id : records.Find(other.Id) == machine.Address);
         RemovalPlanner.RequireNamed(node, expected);
@@ -96,7 +96,7 @@ internal sealed class MachineRemove(
                 ExitCode.Conflict, "services keep data in folders on this host",
                 string.Join('\n', data.PathWarnings.Select(warning => $"Warning: {warning}")),
                 "Move the data first, or remove the host anyway with --force.");
-        return node.Id == apiNode && !plan.DeletesCluster
+        return node.Id == connectedNodeId && !plan.DeletesCluster
             ? throw new CliException(
                 ExitCode.Conflict, "this command reaches the cluster through this manager", null,
                 "Select another manager. To create a context for one: swarmnet --context default machine add USER@HOST")
@@ -138,7 +138,7 @@ internal sealed class MachineRemove(
         await machine.WaitAsync("drain", DrainTimeout, async () =>
         {
             var tasks = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
-            return tasks.Count > 0 ? DrainWatcher.Blocked(tasks) ?? $"tasks on the node: {tasks.Count}" : null;
+            return tasks.Count > 0 ? DrainWatcher.BlockedReason(tasks) ?? $"tasks on the node: {tasks.Count}" : null;
         }, ct);
     }
 

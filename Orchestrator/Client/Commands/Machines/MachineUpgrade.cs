@@ -21,7 +21,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<Machine, UpgradePlan> _plans = [];
-    private readonly ConcurrentDictionary<Machine, string> _versions = [];
+    private readonly ConcurrentDictionary<Machine, string> _stagedVersions = [];
 
     public static CliCommand Build() => new(
         "machine upgrade",
@@ -98,7 +98,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     {
         foreach (var (at, machine) in order.Index())
         {
-            await group.TryAsync(machine, () => ReplaceAsync(machine, cluster, ct));
+            await group.TryAsync(machine, () => InstallAndRestartAsync(machine, cluster, ct));
             group.ThrowIfFailed(at + 1 == order.Count ? null : "The upgrade has stopped before these hosts: "
                 + string.Join(", ", order.Skip(at + 1).Select(next => next.Name)));
         }
@@ -109,7 +109,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         var plan = _plans[machine] = UpgradePlanner.Plan(machine.Facts, machine.Info, nodes, binaries);
         if (plan.Installation.Warning is { } warning)
             machine.Report($"warning: {warning}");
-        if (plan is not { IsManager: true, Installation.Restarts: true })
+        if (plan is not { IsManager: true, Installation.RestartsService: true })
             return;
         UpgradePlanner.RequireQuorum(machine.Info!.Swarm.Quorum);
         if (machine.Info.Swarm.Quorum!.Margin < 1) // the number of managers that may fail
@@ -121,16 +121,16 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         var plan = _plans[machine];
         if (plan.Node is not null)
             records.Save(plan.Node.Id, machine.Address);
-        if (plan.Installation.Copies)
+        if (plan.Installation.CopiesBinary)
             UpgradePlanner.RequireNoDowngrade(
                 machine.Info!.ServerVersion,
-                _versions[machine] = await machine.StageAsync(plan.Installation.Binary, ct));
+                _stagedVersions[machine] = await machine.StageAsync(plan.Installation.Binary, ct));
     }
 
-    private async Task ReplaceAsync(Machine machine, ApiClient? cluster, CancellationToken ct)
+    private async Task InstallAndRestartAsync(Machine machine, ApiClient? cluster, CancellationToken ct)
     {
         var plan = _plans[machine];
-        if (!plan.Installation.Restarts)
+        if (!plan.Installation.RestartsService)
         {
             await machine.InstallAsync(plan.Installation, ct);
             machine.Report($"already runs this build of version {machine.Info!.ServerVersion}");
@@ -153,7 +153,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
                 machine, before, plan.IsManager ? machine.Api : cluster, unlockKey, ct);
             machine.Report($"healthy with version {version}");
         }
-        catch (CliException e) when (plan.Installation.Copies)
+        catch (CliException e) when (plan.Installation.CopiesBinary)
         {
             throw new CliException(e.ExitCode, e.Message, e.Where,
                 $"{e.Fix}\n{UpgradePlanner.DowngradeHint(plan, machine.Facts.BinaryPath)}".Trim());
@@ -166,10 +166,10 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
     {
         var (plan, clock) = (_plans[machine], run.Context.Clock);
-        var version = _versions.GetValueOrDefault(machine);
+        var version = _stagedVersions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
         var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion ? ReconnectTime : HealthyTime;
-        var (healthyInvocation, since) = ("", 0L);
+        var (healthyInvocation, healthySince) = ("", 0L);
         await machine.WaitAsync("come back healthy", timeout + minHealthy, async () =>
         {
             var previous = healthyInvocation;
@@ -181,8 +181,8 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
             version ??= info.ServerVersion;
             if (await ProblemAsync(info, version) is { } problem)
                 return problem;
-            (healthyInvocation, since) = (invocation, invocation == previous ? since : clock.GetTimestamp());
-            return clock.GetElapsedTime(since) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
+            (healthyInvocation, healthySince) = (invocation, invocation == previous ? healthySince : clock.GetTimestamp());
+            return clock.GetElapsedTime(healthySince) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
         }, ct);
         return version!;
 

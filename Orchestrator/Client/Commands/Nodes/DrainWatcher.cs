@@ -21,22 +21,22 @@ internal static class DrainWatcher
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
     {
         var reported = "";
-        IReadOnlyList<NamespaceView>? views = null;
-        var (count, progressAt) = (int.MaxValue, TimeSpan.Zero);
+        IReadOnlyList<NamespaceView>? namespaces = null;
+        var (previousCount, progressAt) = (int.MaxValue, TimeSpan.Zero);
         var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
-            views ??= await NamespaceView.AllAsync(run, ct);
+            namespaces ??= await NamespaceView.AllAsync(run, ct);
             var current = await RequireDrainingAsync(run, node, ct);
-            var tasks = await RemainingAsync(views, current, ct);
-            views = [.. tasks.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
+            var tasks = await RemainingAsync(namespaces, current, ct);
+            namespaces = [.. tasks.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
             var progress = tasks.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(tasks, ct);
             if (progress != reported)
                 run.Error.WriteLine(reported = progress);
-            var blocked = Blocked(tasks);
-            if (blocked is null || tasks.Count < count)
+            var blocked = BlockedReason(tasks);
+            if (blocked is null || tasks.Count < previousCount)
                 progressAt = poller.ObservedTime;
-            count = tasks.Count;
+            previousCount = tasks.Count;
             var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
             if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedTimeout)
                 throw BlockedError(run, blocked);
@@ -62,17 +62,17 @@ internal static class DrainWatcher
 
     /// <summary>A denial in any namespace is an error, because tasks may remain there.</summary>
     public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
-        IReadOnlyList<NamespaceView> views, NodeDto node, CancellationToken ct)
+        IReadOnlyList<NamespaceView> namespaces, NodeDto node, CancellationToken ct)
     {
         List<(NamespaceView, TaskRow)> tasks = [];
-        foreach (var view in views)
+        foreach (var view in namespaces)
             tasks.AddRange((await TaskListing.RowsAsync(view.Run, [new("node", node.Id)], named: true, ct))
                 .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
         return tasks;
     }
 
     /// <returns>null unless the service's disruption budget blocks the stop of a task</returns>
-    public static string? Blocked(IEnumerable<(NamespaceView View, TaskRow Row)> tasks) => (
+    public static string? BlockedReason(IEnumerable<(NamespaceView View, TaskRow Row)> tasks) => (
         from task in tasks
         let reason = task.Row.Task.Status.StopBlockedBy
         where reason is not null

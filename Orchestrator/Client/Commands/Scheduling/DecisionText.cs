@@ -9,11 +9,11 @@ internal static class DecisionText
     /// <summary>The limit for eligible nodes, and for each filter's rejected nodes. The rest are counted.</summary>
     private const int MaxShown = 5;
 
-    public static void Write(TextWriter output, PlacementDecisionDto next)
+    public static void Write(TextWriter output, PlacementDecisionDto decision)
     {
-        if (next.Fitting > 0)
-            WriteEligible(output, next);
-        foreach (var rejected in next.Refusals)
+        if (decision.Fitting > 0)
+            WriteEligible(output, decision);
+        foreach (var rejected in decision.Refusals)
             WriteRejected(output, rejected);
     }
 
@@ -21,33 +21,33 @@ internal static class DecisionText
     public static string Count(int number, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{number} {noun}{(number == 1 ? "" : "s")}");
 
-    public static string Summary(PlacementDecisionDto next) => next switch
+    public static string Summary(PlacementDecisionDto decision) => decision switch
     {
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
-        { Fitting: 0 } => $"none of {next.Nodes} nodes fits",
-        { Alike: > 1 } => $"would go to any of {next.Alike} nodes with equal probability", // tied for the best score
-        _ => $"would go to {next.Best[0].Name}",
+        { Fitting: 0 } => $"none of {decision.Nodes} nodes fits",
+        { Alike: > 1 } => $"would go to any of {decision.Alike} nodes with equal probability", // tied for the best score
+        _ => $"would go to {decision.Best[0].Name}",
     };
 
     public static string Percent(double percent) => percent.ToString("0.#", CultureInfo.InvariantCulture) + " %";
 
-    private static void WriteEligible(TextWriter output, PlacementDecisionDto next)
+    private static void WriteEligible(TextWriter output, PlacementDecisionDto decision)
     {
         output.WriteLine();
-        output.WriteLine($"{next.Fitting} of {Count(next.Nodes, "node")} fit, best first; strategy {next.Strategy}, "
-            + (next.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
-        if (next.Strategy == "usage")
-            output.WriteLine(next.TaskUsage is { } used
+        output.WriteLine($"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
+            + (decision.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
+        if (decision.Strategy == "usage")
+            output.WriteLine(decision.TaskUsage is { } used
                 ? string.Create(CultureInfo.InvariantCulture, $"A task usually uses {used.Cpus:0.##} CPUs, ")
                     + $"{Amounts.OfBytes(used.MemoryBytes)} of memory and "
                     + $"{Amounts.OfBytes(used.NetworkBytesPerSecond)}/s of network"
                 : "The service has no samples yet: a task counts with its reservations, or as an average task");
-        NodeVerdictDto[] shown = [.. next.Best.Take(MaxShown)];
+        NodeVerdictDto[] shown = [.. decision.Best.Take(MaxShown)];
         (string Header, Func<NodeVerdictDto, string> Cell)[] columns =
         [
             ("NODE", node => node.Name),
-            .. ScoreColumns(next.SpreadOver ?? [])
+            .. ScoreColumns(decision.SpreadOver ?? [])
                 .Where(part => part.IsAlways || shown.Any(node => part.Value(node.Score!) is not ("" or "0" or "0 %")))
                 .Select(part => (part.Header, Cell(part.Value))),
         ];
@@ -56,7 +56,7 @@ internal static class DecisionText
         foreach (var node in shown)
             table.Add([.. columns.Select(column => column.Cell(node))]);
         table.WriteTo(output);
-        WriteMore(output, next.Fitting - shown.Length);
+        WriteMore(output, decision.Fitting - shown.Length);
     }
 
     private static Func<NodeVerdictDto, string> Cell(Func<NodeScoreDto, string> value) => node => value(node.Score!);

@@ -10,21 +10,21 @@ namespace Orchestrator.Client.Commands.Scheduling;
 internal static class ExplanationText
 {
     private const int MaxWaiting = 20;
-    private const int MaxClosed = 5;
+    private const int MaxNodesWithClosedPorts = 5;
 
     public static void Service(Invocation run, ServiceExplanationDto service, IReadOnlyList<FailureReport> causes)
     {
-        var unlisted = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
+        var unprintedCauses = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
         foreach (var task in service.Failing ?? [])
             WriteFailing(
-                run, task, service.Name, unlisted.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
+                run, task, service.Name, unprintedCauses.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         foreach (var task in service.Unready ?? [])
             run.Out.WriteLine($"{task.Name} gets no new connections: {SanitizedText.Of(task.Err)}");
         if (service.UnreadyTasks > service.Unready?.Count)
             run.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
-        foreach (var cause in unlisted.Values)
+        foreach (var cause in unprintedCauses.Values)
             cause.WriteTo(run.Out);
         var waiting = service.Waiting == 0
             ? "no pending tasks; an additional task"
@@ -117,10 +117,10 @@ internal static class ExplanationText
         output.WriteLine("the service's published ports are unreachable on some nodes");
         var table = new TextTable();
         table.Add("NODE", "WHY");
-        foreach (var node in closed.Take(MaxClosed))
+        foreach (var node in closed.Take(MaxNodesWithClosedPorts))
             table.Add(node.Name, node.Why);
         table.WriteTo(output);
-        if (closed.Count > MaxClosed)
+        if (closed.Count > MaxNodesWithClosedPorts)
             output.WriteLine("and others");
     }
 

@@ -88,7 +88,7 @@ internal static class TaskFileUpdate
         {
             var followers = before.SelectMany(version => version.Services).Where(service => service.Follow != false);
             run.Out.WriteLine($"Nothing was changed. The update would create version {before[0].Number + 1}."
-                + Names(" Services that would be updated: ", followers));
+                + NamesWithPrefix(" Services that would be updated: ", followers));
             return ExitCode.Ok;
         }
         var response = await create(name);
@@ -99,11 +99,11 @@ internal static class TaskFileUpdate
         }
         var after = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
         var created = after.FirstOrDefault(version => version.Id == response.Id) ?? after[0];
-        run.Out.WriteLine($"{name}: version {created.Number}" + Names(", rolling out to ", created.Services));
+        run.Out.WriteLine($"{name}: version {created.Number}" + NamesWithPrefix(", rolling out to ", created.Services));
         return ExitCode.Ok;
     }
 
-    private static string Names(string before, IEnumerable<FileUserDto> services)
+    private static string NamesWithPrefix(string before, IEnumerable<FileUserDto> services)
     {
         var names = string.Join(", ", services.Select(service => service.Name).Distinct());
         return names.Length > 0 ? before + names : "";

@@ -15,24 +15,24 @@ internal static class ImagePinning
     {
         var container = spec.Container();
         var when = ImageFlags.WhenToResolve(run);
-        var isNamed = before is null || run.Has("--image");
+        var isExplicit = before is null || run.Has("--image");
         var isNewTag = before is null || StripDigest(container.Image) != StripDigest(before);
         if (isNewTag && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // they belong to the previous image
         if (when == ImageFlags.Changed && !isNewTag)
             container.Image = before;
         var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
-        if (await ShouldResolveAsync(run, spec, when, isNamed, isNewTag, ct))
-            await PinAsync(run, spec, isNamed, auth, isNewTag ? null : before, ct);
+        if (await ShouldResolveAsync(run, spec, when, isExplicit, isNewTag, ct))
+            await PinAsync(run, spec, isExplicit, auth, isNewTag ? null : before, ct);
         return auth;
     }
 
     /// <param name="when">the value of <see cref="ImageFlags.Resolve"/>; null for the default</param>
     internal static async Task<bool> ShouldResolveAsync(
-        Invocation run, ServiceSpecDto spec, string? when, bool isNamed, bool isNewTag, CancellationToken ct) =>
+        Invocation run, ServiceSpecDto spec, string? when, bool isExplicit, bool isNewTag, CancellationToken ct) =>
         when switch
         {
-            null => isNamed && await CanResolveAsync(run, spec, ct),
+            null => isExplicit && await CanResolveAsync(run, spec, ct),
             ImageFlags.Always => true,
             ImageFlags.Changed => isNewTag,
             _ => false,
@@ -51,13 +51,13 @@ internal static class ImagePinning
         return pushed is not null && pushed.Any(image => image.Name == tag && image.TaggedAt != null);
     }
 
-    /// <param name="isNamed">whether the user specified the image; false resolves the current tag again</param>
+    /// <param name="isExplicit">whether the user specified the image; false resolves the current tag again</param>
     /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
     internal static async Task PinAsync(
-        Invocation run, ServiceSpecDto spec, bool isNamed, string? auth, string? before, CancellationToken ct)
+        Invocation run, ServiceSpecDto spec, bool isExplicit, string? auth, string? before, CancellationToken ct)
     {
         var container = spec.Container();
-        var reference = isNamed ? container.Image : StripDigest(container.Image);
+        var reference = isExplicit ? container.Image : StripDigest(container.Image);
         if (!ImageName.TryParse(reference, out var image) || image.Digest.Length > 0)
             return; // the path of a program that runs without a container, or already pinned by the user
         try
@@ -70,14 +70,14 @@ internal static class ImagePinning
         catch (CliException e) when (e.Status is not (null or 501 or 503))
         {
             var isDenied = e.Status is 401 or 403; // the nodes may still have credentials, stored with the service
-            var mayKeepDigest = !isDenied || !isNamed;
+            var mayKeepDigest = !isDenied || !isExplicit;
             if (mayKeepDigest && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
             {
                 container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
                 run.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
             }
             else
-                LeaveUnpinned(run, spec, isNamed, reference, e);
+                LeaveUnpinned(run, spec, isExplicit, reference, e);
             if (isDenied && auth is null)
                 run.Error.WriteLine(
                     $"  The registry may require credentials: run swarmnet login {image.Registry}, "
@@ -90,9 +90,9 @@ internal static class ImagePinning
     }
 
     private static void LeaveUnpinned(
-        Invocation run, ServiceSpecDto spec, bool isNamed, string? reference, CliException e)
+        Invocation run, ServiceSpecDto spec, bool isExplicit, string? reference, CliException e)
     {
-        if (isNamed && spec.TaskTemplate?.Placement is { } placement)
+        if (isExplicit && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // the tag's current image may support other platforms
         run.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
             + "Each node resolves the tag itself, so tasks may run different versions of the image.");

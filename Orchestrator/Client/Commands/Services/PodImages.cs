@@ -20,19 +20,19 @@ internal static class PodImages
     {
         if (auth == RegistryCredentials.None)
             auth = await FindCredentialsAsync(run, spec, ct) ?? auth;
-        var when = ImageFlags.WhenToResolve(run);
+        var resolveMode = ImageFlags.WhenToResolve(run);
         foreach (var podContainer in spec.PodContainers())
         {
             var wrapper = AsService(podContainer);
             var (container, old) = (wrapper.Container(), before.GetValueOrDefault(podContainer.Name!));
-            var isSpecified = container.Image != old;
+            var hasImageChanged = container.Image != old;
             var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
-            if (when == ImageFlags.Changed && !isNewTag)
+            if (resolveMode == ImageFlags.Changed && !isNewTag)
                 container.Image = old; // the same tag keeps its pinned digest
-            var shouldPin = await ImagePinning.ShouldResolveAsync(run, wrapper, when, isSpecified, isNewTag, ct);
-            var header = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
+            var shouldPin = await ImagePinning.ShouldResolveAsync(run, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
+            var registryAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
             if (shouldPin)
-                await ImagePinning.PinAsync(run, wrapper, isSpecified, header, isNewTag ? null : old, ct);
+                await ImagePinning.PinAsync(run, wrapper, hasImageChanged, registryAuth, isNewTag ? null : old, ct);
         }
         return auth;
     }

@@ -53,13 +53,13 @@ internal static class BuildNames
     /// A deployer always builds privately. An administrator ("create image") does so only for a default name outside
     /// the default namespace, because scripts and other stacks refer to those builds by the names in the file.
     /// </summary>
-    /// <param name="isGenerated">the image has the default name, <c>STACK_SERVICE:latest</c></param>
-    private static bool BuildsPrivately(IdentityDto caller, bool isGenerated)
+    /// <param name="hasDefaultName">the image has the default name, <c>STACK_SERVICE:latest</c></param>
+    private static bool BuildsPrivately(IdentityDto caller, bool hasDefaultName)
     {
         if (!caller.Permissions.Contains("create built-image"))
             return false;
         return !caller.Permissions.Contains("create image")
-            || (isGenerated && caller.Namespace != TargetNamespaces.Default);
+            || (hasDefaultName && caller.Namespace != TargetNamespaces.Default);
     }
 
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>

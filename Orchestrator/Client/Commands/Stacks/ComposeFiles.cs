@@ -28,7 +28,7 @@ internal static class ComposeFiles
     public static InputFiles Of(Invocation run)
     {
         var files = new InputFiles(run.Context, run.List(Files));
-        return run.List(EnvironmentFiles).Count > 0 && ManifestFiles.AreNamed(files)
+        return run.List(EnvironmentFiles).Count > 0 && ManifestFiles.AreManifests(files)
             ? throw CliException.Usage($"{EnvironmentFiles} applies only to Compose files, not to manifests")
             : files;
     }

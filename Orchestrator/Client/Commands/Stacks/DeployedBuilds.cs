@@ -22,17 +22,17 @@ internal static class DeployedBuilds
         if (plan is { BuildableImages.Count: 0 })
             return plan;
         // With --resolve-image always, a named image is looked up again: it may come from a registry or "image push".
-        var resolves = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
+        var resolvesAlways = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
         var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
-            .Where(image => (image.Built && !resolves) || generated.Contains(KeyOf(image.Name)))
+            .Where(image => (image.Built && !resolvesAlways) || generated.Contains(KeyOf(image.Name)))
             .ToLookup(image => KeyOf(image.Name));
         plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
         // If several services have deployed an image name, each prefers its own image.
         foreach (var spec in plan.Services.Select(service => service.Spec))
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
-                    && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } kept)
-                    UseDeployedImage(run, spec, container, kept);
+                    && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } deployedImage)
+                    UseDeployedImage(run, spec, container, deployedImage);
         return plan;
     }
 
@@ -60,14 +60,14 @@ internal static class DeployedBuilds
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
     private static void UseDeployedImage(
-        Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto kept)
+        Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)
     {
-        container.Image = kept.Image;
+        container.Image = deployedImage.Image;
         if (container != spec.TaskTemplate!.ContainerSpec)
             return; // an init container or a sidecar
-        if (kept.Platforms is { } platforms)
+        if (deployedImage.Platforms is { } platforms)
             (spec.TaskTemplate.Placement ??= new PlacementDto()).Platforms ??= platforms;
-        if (kept.Revision is not { } revision || kept.Service != spec.Name)
+        if (deployedImage.Revision is not { } revision || deployedImage.Service != spec.Name)
             return;
         var isOneShot = spec.Mode?.ReplicatedJob is not null
             || spec.TaskTemplate.RestartPolicy?.Condition is "none" or "on-failure";

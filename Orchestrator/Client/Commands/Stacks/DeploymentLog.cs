@@ -11,11 +11,11 @@ internal sealed class DeploymentLog(
 
     public void Write(StackRequest request)
     {
-        if (request.Lines.Count == 0 || request.Result is { Skipped: true })
+        if (request.OutputLines.Count == 0 || request.Result is { Skipped: true })
             return;
         if (hasHeadings && NamespaceOf(request) is { } ns && ns != _current)
             output.WriteLine($"Namespace {(_current = ns).Name}:");
-        foreach (var line in request.Lines)
+        foreach (var line in request.OutputLines)
             output.WriteLine(line);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         new(ns.Run, $"remove {kind.Name}", file.Spec.Name!, ct => RemoveAsync(file, ct))
         {
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
-            Phase = DeploymentPhases.Finish, Lines = [$"Removing {kind.Name} {file.Spec.Name}"],
+            Phase = DeploymentPhases.Finish, OutputLines = [$"Removing {kind.Name} {file.Spec.Name}"],
             Query = new Dictionary<string, string> { ["retain"] = "1" },
             Tolerates = error => IsStillNeeded(error) && error.ConflictsWith.Count == 0,
         };
@@ -37,7 +37,7 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         return new(ns.Run, $"{verb} {kind.Name}", file.Name, ct => SendAsync(file, wanted, ct))
         {
             Subject = $"{kind.Name} {file.Name}", Location = location, Body = wanted,
-            Lines = [$"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
+            OutputLines = [$"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
             Query = Deferred(file) is { } names ? new Dictionary<string, string> { ["deferred"] = names } : null,
             MapError = error => error.ExitCode == ExitCode.Failed ? Explain(file, error) : error,
         };

@@ -28,7 +28,7 @@ internal static class LegacyDeployment
             if (!ns.IsNew)
                 step = await CompareAsync(ns.Run, step, ns.Steps, ct);
             var warnings = step.Change?.Warnings ?? step.Placement?.Warnings ?? [];
-            return step.IsSent ? step with { Warnings = [.. warnings, .. await ReviewAsync(ns, step, ct)] } : step;
+            return step.IsSent ? step with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, step, ct)] } : step;
         });
 
     /// <summary>A service that conflicts is retried after the others, and again after pruning.</summary>
@@ -36,15 +36,15 @@ internal static class LegacyDeployment
     {
         var phases = requests.ToLookup(request => request.Phase);
         var pending = phases[DeploymentPhases.Change].ToList();
-        await SendWhileProgressingAsync(pending, send, throws: !phases.Contains(DeploymentPhases.Prune));
+        await RetryWhileProgressingAsync(pending, send, throws: !phases.Contains(DeploymentPhases.Prune));
         foreach (var request in phases[DeploymentPhases.Prune])
             await send(request);
-        await SendWhileProgressingAsync(pending, send, throws: true);
+        await RetryWhileProgressingAsync(pending, send, throws: true);
         foreach (var request in phases[DeploymentPhases.Finish])
             await send(request);
     }
 
-    private static async Task SendWhileProgressingAsync(
+    private static async Task RetryWhileProgressingAsync(
         List<StackRequest> pending, Func<StackRequest, Task> send, bool throws)
     {
         CliException? conflict = null;
@@ -52,7 +52,7 @@ internal static class LegacyDeployment
         do
         {
             before = pending.Count;
-            foreach (var request in pending.ToList().Where(request => !request.After.Any(pending.Contains)))
+            foreach (var request in pending.ToList().Where(request => !request.Prerequisites.Any(pending.Contains)))
                 try
                 {
                     await send(request);
@@ -69,7 +69,7 @@ internal static class LegacyDeployment
             throw conflict!;
     }
 
-    private static async Task<IReadOnlyList<string>> ReviewAsync(
+    private static async Task<IReadOnlyList<string>> AdmissionWarningsAsync(
         NamespaceStep ns, ServiceStep step, CancellationToken ct)
     {
         var run = ns.ExistingRun;
@@ -94,7 +94,7 @@ internal static class LegacyDeployment
         }
         // The deployment's other changes may resolve these errors, so they do not fail the preview.
         catch (CliException e) when (e.ExitCode == ExitCode.Conflict
-            ? IsWithinStack(e, step, steps)
+            ? ConflictsOnlyWithinStack(e, step, steps)
             : e.Status is 400 or 404 && NeedsNewObjects(spec, steps))
         {
             return step with { PreviewError = e.Message };
@@ -107,7 +107,7 @@ internal static class LegacyDeployment
         && (known.TaskTemplate!.Networks is []
             || steps.Secrets.Any(secret => secret.Kind != FileStepKind.None && known.UsesSecret(secret.Name)));
 
-    private static bool IsWithinStack(CliException conflict, ServiceStep step, StackSteps steps) =>
+    private static bool ConflictsOnlyWithinStack(CliException conflict, ServiceStep step, StackSteps steps) =>
         steps.Services.Where(other => other != step).Select(other => other.Name)
             .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
             .Any(name => conflict.ConflictsWith.Contains(name, StringComparer.OrdinalIgnoreCase));

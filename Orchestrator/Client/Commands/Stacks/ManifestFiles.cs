@@ -12,7 +12,7 @@ internal static partial class ManifestFiles
     private const int MaxDepth = 16;
 
     /// <summary>Whether a stack's files are manifests. An unreadable file is reported when it is read.</summary>
-    public static bool AreNamed(InputFiles files) => files.Named.Where(name => name.Length > 0).Any(name =>
+    public static bool AreManifests(InputFiles files) => files.Named.Where(name => name.Length > 0).Any(name =>
     {
         var path = files.FullPath(name);
         try

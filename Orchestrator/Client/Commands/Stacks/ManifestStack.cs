@@ -24,7 +24,7 @@ internal sealed class ManifestStack
     public async Task<int> DiffAsync(CancellationToken ct)
     {
         var (targets, namespaces) = await ReadAsync(ct);
-        await new StackDeployment(namespaces, _run.Out) { Basis = null }.ValidateAsync(isPreview: true, ct);
+        await new StackDeployment(namespaces, _run.Out) { BaseIndex = null }.ValidateAsync(isPreview: true, ct);
         if (namespaces.All(ns => ns.IsEmpty))
         {
             StackDiff.Write(_run.Out, new StackSteps());
@@ -50,7 +50,7 @@ internal sealed class ManifestStack
         {
             var basis = await _run.Api.GetDeploymentBasisAsync(ct); // a Raft index, to detect concurrent deployments
             var (known, steps) = await ReadAsync(ct);
-            var attempt = new StackDeployment(steps, _run.Out) { Basis = basis };
+            var attempt = new StackDeployment(steps, _run.Out) { BaseIndex = basis };
             await attempt.ValidateAsync(isPreview: false, ct);
             await attempt.SendAsync(submissions, waits: !_run.IsOn("--detach"), ct);
             return (known, steps, attempt);

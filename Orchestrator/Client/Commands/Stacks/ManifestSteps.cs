@@ -38,7 +38,7 @@ internal static class ManifestSteps
         var step = await CheckAsync(release);
         // The plan repeats the last Helm release, but a secret or an image has changed: plan it again as an upgrade.
         if (release.NeedsUpgrade(step.Steps))
-            step = await CheckAsync(new HelmRelease(ns, state, missed: release));
+            step = await CheckAsync(new HelmRelease(ns, state, firstAttempt: release));
         ComposeFiles.Warn(run, ChartPasswords.Warnings(ns, step.Steps));
         return step;
 

@@ -10,12 +10,12 @@ internal static class RenamedData
     /// <exception cref="CliException">a service would run twice on the same data, which corrupts a database</exception>
     public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
     {
-        var warnings = steps.Services.SelectMany(AbandonedVolumes).ToList();
+        var warnings = steps.Services.SelectMany(AbandonedVolumeWarnings).ToList();
         var orphans = OrphansByMount(plan, state, steps);
         var shared =
             from step in steps.Services
-            where step.Before is null && Runs(step.Wanted) // a new service
-            from mount in DataOf(step.Wanted)
+            where step.Before is null && IsLongRunning(step.Wanted) // a new service
+            from mount in DataMountsOf(step.Wanted)
             from old in orphans[mount]
             select new { New = step.Wanted, Old = old, mount.Source };
         foreach (var pair in shared.DistinctBy(pair => (pair.New.Name, pair.Old.Name)))
@@ -39,24 +39,24 @@ internal static class RenamedData
         StackPlan plan, StackState state, StackSteps steps) => (
         from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
             .ExceptBy(steps.Removed.Select(pruned => pruned.Id), candidate => candidate.Id)
-        where Runs(service.Spec)
-        from mount in DataOf(service.Spec)
+        where IsLongRunning(service.Spec)
+        from mount in DataMountsOf(service.Spec)
         select (mount, service.Spec)).ToLookup(pair => pair.mount, pair => pair.Spec);
 
-    private static IEnumerable<string> AbandonedVolumes(ServiceStep step) =>
+    private static IEnumerable<string> AbandonedVolumeWarnings(ServiceStep step) =>
         from old in step.Before?.Spec.Mounts() ?? []
         where old is { Type: "volume", ReadOnly: false, Source.Length: > 0 }
             && step.Wanted.Mounts().All(mount => mount.Source != old.Source)
-        from mount in DataOf(step.Wanted)
+        from mount in DataMountsOf(step.Wanted)
         where mount.Target == old.Target?.TrimEnd('/')
         select $"service {step.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
             + "kept, but not copied";
 
-    private static bool Runs(ServiceSpecDto spec) =>
+    private static bool IsLongRunning(ServiceSpecDto spec) =>
         spec.Mode is not ({ Replicated.Replicas: 0 } or { ReplicatedJob: not null } or { GlobalJob: not null });
 
     /// <summary>Writable mounts, except sockets, /etc, and templates, which may differ for each service.</summary>
-    private static IEnumerable<(string Source, string Target)> DataOf(ServiceSpecDto spec) =>
+    private static IEnumerable<(string Source, string Target)> DataMountsOf(ServiceSpecDto spec) =>
         from mount in spec.Mounts()
         where mount is { ReadOnly: false, Source.Length: > 0 }
             && !mount.Source.Contains(".Service.", StringComparison.Ordinal)

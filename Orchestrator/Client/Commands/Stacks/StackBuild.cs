@@ -65,7 +65,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
             var tag = names.GetValueOrDefault(service.Build!.Image, service.Build.Image);
             if (!_built.TryGetValue(tag, out var source))
                 _built[tag] = source = await BuildAsync(service.Key, service.Build, ct);
-            Pin(plan, tag, ConfigOf(source));
+            PinToDigestAndPlatform(plan, tag, ConfigOf(source));
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         }
     }
 
-    private static void Pin(StackPlan plan, string tag, ImageConfig image)
+    private static void PinToDigestAndPlatform(StackPlan plan, string tag, ImageConfig image)
     {
         foreach (var task in plan.Services.Select(service => service.Spec.TaskTemplate!))
         {

@@ -19,7 +19,7 @@ internal static class StackConfig
     private static Task<int> Run(Invocation run, CancellationToken ct)
     {
         var files = ComposeFiles.Of(run);
-        run.Out.Write(ManifestFiles.AreNamed(files)
+        run.Out.Write(ManifestFiles.AreManifests(files)
             ? Objects(run, files)
             : ComposeFiles.Merge(run, files, keepsVariables: run.IsOn(Raw)));
         return Task.FromResult(ExitCode.Ok);

@@ -10,14 +10,14 @@ internal static class StackConflicts
     public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
     [
         .. Networks(plan, state),
-        .. Missing("secret", plan, plan.Secrets, state.Secrets),
-        .. Missing("config", plan, plan.Configs, state.Configs),
+        .. MissingExternals("secret", plan, plan.Secrets, state.Secrets),
+        .. MissingExternals("config", plan, plan.Configs, state.Configs),
         .. NotOwned("secret", plan, plan.Secrets, steps.Secrets),
         .. NotOwned("config", plan, plan.Configs, steps.Configs),
         .. CaseMismatches("secret", plan.Secrets, state.Secrets),
         .. CaseMismatches("config", plan.Configs, state.Configs),
         .. Services(plan, state),
-        .. Names(plan, steps),
+        .. ServiceNameConflicts(plan, steps),
     ];
 
     public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
@@ -30,11 +30,11 @@ internal static class StackConflicts
     /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
     public static IEnumerable<ServiceSpecDto> StorageChanges(StackSteps steps) =>
         from step in steps.Services
-        where step.Before is { } before && Storage(before.Spec)
-            .Any(old => Storage(step.Wanted).Contains(old with { IsNamed = !old.IsNamed }))
+        where step.Before is { } before && PersistentMounts(before.Spec)
+            .Any(old => PersistentMounts(step.Wanted).Contains(old with { IsNamed = !old.IsNamed }))
         select step.Wanted;
 
-    private static IEnumerable<(string? Container, string? Target, bool IsNamed)> Storage(ServiceSpecDto spec) =>
+    private static IEnumerable<(string? Container, string? Target, bool IsNamed)> PersistentMounts(ServiceSpecDto spec) =>
         from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => (item.Name, item.ContainerSpec))
             .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
         from mount in container.ContainerSpec?.Mounts ?? []
@@ -90,7 +90,7 @@ internal static class StackConflicts
             yield return "ipam";
     }
 
-    private static IEnumerable<ComposeProblem> Missing(
+    private static IEnumerable<ComposeProblem> MissingExternals(
         string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
         .Where(file => file.Request is null && found.All(item => item.Spec.Name != file.Name))
         .Select(file => Error(file.Location, plan.IsFromManifests
@@ -124,7 +124,7 @@ internal static class StackConflicts
         : "set external: true to use it, or choose another name";
 
     /// <summary>A service name is an object of its own, like a Kubernetes Service.</summary>
-    private static IEnumerable<ComposeProblem> Names(StackPlan plan, StackSteps steps)
+    private static IEnumerable<ComposeProblem> ServiceNameConflicts(StackPlan plan, StackSteps steps)
     {
         foreach (var (planned, step) in plan.ServiceNames.Zip(steps.Names))
         {

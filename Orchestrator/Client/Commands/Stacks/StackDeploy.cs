@@ -65,7 +65,7 @@ internal static class StackDeploy
         var timeout = isPreview ? null : ConvergenceOptions.Timeout(run);
         var files = ComposeFiles.Of(run);
         var submissions = new Submissions(run, timeout);
-        if (!ManifestFiles.AreNamed(files))
+        if (!ManifestFiles.AreManifests(files))
             return await RunComposeAsync(run, files, submissions, isPreview, builds, ct);
         if (builds)
             throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
@@ -100,7 +100,7 @@ internal static class StackDeploy
             await images.PrepareAsync(plan, ct);
             var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
             var diff = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
-            var attempt = new StackDeployment([diff], run.Out) { Basis = basis, BuiltImages = images.Names };
+            var attempt = new StackDeployment([diff], run.Out) { BaseIndex = basis, BuiltImages = images.Names };
             await attempt.ValidateAsync(isPreview, ct);
             if (isPreview)
                 return (diff, attempt);

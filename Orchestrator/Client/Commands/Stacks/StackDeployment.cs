@@ -11,7 +11,7 @@ internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceStep> _namespaces;
     private readonly List<StackRequests> _requestSets;
-    private readonly List<StackRequest> _finishing;
+    private readonly List<StackRequest> _finalRequests;
     private readonly DeploymentLog _log;
     private readonly List<StackRequest> _deferred = []; // removals that the leader runs once the services are ready
     private IReadOnlyList<StackRequest>? _ordered; // null unless the managers have validated and ordered the requests
@@ -22,7 +22,7 @@ internal sealed class StackDeployment
     /// <param name="last">requests to run after all others (<see cref="DeploymentPhases.Finish"/>)</param>
     public StackDeployment(IReadOnlyList<NamespaceStep> steps, TextWriter log, params IEnumerable<StackRequest> last)
     {
-        (_namespaces, _finishing) = (steps, [.. last]);
+        (_namespaces, _finalRequests) = (steps, [.. last]);
         _requestSets = [.. steps.Select(ns => new StackRequests(ns))];
         var namespaceOf = steps.Zip(_requestSets)
             .SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
@@ -30,17 +30,17 @@ internal sealed class StackDeployment
     }
 
     /// <summary>The state index before the stack was read, to detect conflicts; null disables the batch.</summary>
-    public required ulong? Basis { get; init; }
+    public required ulong? BaseIndex { get; init; }
 
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
     /// <summary>The CLI context for API calls. Prefers one without a namespace, which requests would inherit.</summary>
-    private Invocation Run =>
+    private Invocation ApiInvocation =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingRun.Address.Namespace is null) ?? _namespaces[0]).ExistingRun;
 
-    private DeploymentDto Header =>
-        new() { Stack = _namespaces[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
+    private DeploymentDto EmptyDeployment =>
+        new() { Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages };
 
     private string Source => _namespaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
@@ -64,7 +64,7 @@ internal sealed class StackDeployment
     /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
     public async Task SendAsync(Submissions? submissions, bool waits, CancellationToken ct)
     {
-        if (Basis is not null && _ordered is not null && await TrySubmitAsync(submissions, waits, ct))
+        if (BaseIndex is not null && _ordered is not null && await TrySubmitAsync(submissions, waits, ct))
             return;
         var requests = _ordered ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
         _stepwise = new(_namespaces, requests, _ordered is not null, _log);
@@ -88,22 +88,22 @@ internal sealed class StackDeployment
 
     /// <summary>Puts the writes of the namespaces themselves first, and the finishing requests last.</summary>
     private List<StackRequest> WithSetupAndFinish(IEnumerable<StackRequest> requests) =>
-        [.. _requestSets.Select(set => set.Namespace).OfType<StackRequest>(), .. requests, .. _finishing];
+        [.. _requestSets.Select(set => set.Namespace).OfType<StackRequest>(), .. requests, .. _finalRequests];
 
     private async Task<DeploymentPlanDto?> PlanAsync(List<StackRequest> requests, bool isPreview, CancellationToken ct)
     {
         try
         {
-            var header = Header with { Placement = isPreview };
-            return await RequestPlan.PostAsync(Run, requests, header, Source, isSubmission: false, ct);
+            var header = EmptyDeployment with { Placement = isPreview };
+            return await DeploymentBatch.PostAsync(ApiInvocation, requests, header, Source, isSubmission: false, ct);
         }
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
             // A role that may plan but not write still gets a preview, as for the review of a change.
             foreach (var verb in (string[])["create", "update"])
-                if ((await Run.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
+                if ((await ApiInvocation.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
                     throw;
-            Run.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
+            ApiInvocation.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
             return null;
         }
     }
@@ -133,12 +133,12 @@ internal sealed class StackDeployment
             if (hasFailed && request.Action.Split(' ') is ["remove", var kind])
                 FileRequests.WarnNotRemoved(request.Run, $"{kind} {request.Name}", result.Error?.Message);
         }
-        ServiceUpdateCalls.Warn(Run, [.. warnings.Union(plan.Warnings ?? [])]);
-        AnnounceDeferred(Run, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
+        ServiceUpdateCalls.Warn(ApiInvocation, [.. warnings.Union(plan.Warnings ?? [])]);
+        AnnounceDeferred(ApiInvocation, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
         return true;
 
         Task<DeploymentPlanDto?> SubmitAsync() =>
-            RequestPlan.PostAsync(Run, requests, Header, Source, isSubmission: true, ct);
+            DeploymentBatch.PostAsync(ApiInvocation, requests, EmptyDeployment, Source, isSubmission: true, ct);
     }
 
     public static void AnnounceDeferred(Invocation run, IEnumerable<string> names)

@@ -55,7 +55,7 @@ internal static class StackImages
         if (isSameTag && resolveMode is ImageFlags.Changed or ImageFlags.Never)
             spec.Container().Image = old;
         else if (resolveMode != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
-            await ImagePinning.PinAsync(run, spec, isNamed: !isSameTag, auth, isSameTag ? old : null, ct);
+            await ImagePinning.PinAsync(run, spec, isExplicit: !isSameTag, auth, isSameTag ? old : null, ct);
         if (declared is not null) // platforms in the file override the stored and the resolved ones
             spec.Placement().Platforms = declared;
     }

@@ -36,7 +36,7 @@ internal static class StackRemove
 
     private static async Task RemoveStackAsync(Invocation run, ApiClient api, string stack, CancellationToken ct)
     {
-        var items = await ItemsAsync(run, stack, ct);
+        var items = await ListInRemovalOrderAsync(run, stack, ct);
         if (items.Count == 0)
             run.Error.WriteLine($"Nothing found in stack: {stack}");
         var waits = !run.IsOn("--detach");
@@ -68,7 +68,7 @@ internal static class StackRemove
             await WaitForTasksAsync(run, stack, ct);
     }
 
-    private static async Task<IReadOnlyList<StackItem>> ItemsAsync(Invocation run, string stack, CancellationToken ct)
+    private static async Task<IReadOnlyList<StackItem>> ListInRemovalOrderAsync(Invocation run, string stack, CancellationToken ct)
     {
         var filter = StackNames.FilterJson(stack);
         var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);
@@ -107,7 +107,7 @@ internal static class StackRemove
                 Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
                 Tolerates = error => error.Code != ErrorCodes.InUse,
             });
-        await RequestPlan.PostAsync(run, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
+        await DeploymentBatch.PostAsync(run, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
     }
 
     private static IOrderedEnumerable<StackItem> Sorted(IEnumerable<StackItem> items) =>

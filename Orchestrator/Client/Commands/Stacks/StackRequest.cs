@@ -20,7 +20,7 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     public SourceLocation? Location { get; init; }
 
     /// <summary>Printed after the request has succeeded, as docker stack deploy prints it.</summary>
-    public IReadOnlyList<string> Lines { get; init; } = [];
+    public IReadOnlyList<string> OutputLines { get; init; } = [];
 
     public string? RegistryAuth { get; init; }
 
@@ -32,7 +32,7 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
     public string Phase { get; init; } = DeploymentPhases.Change;
 
     /// <summary>Earlier requests that must precede this one.</summary>
-    public IReadOnlyList<StackRequest> After { get; set; } = [];
+    public IReadOnlyList<StackRequest> Prerequisites { get; set; } = [];
 
     /// <inheritdoc cref="DeploymentRequestDto.Force"/>
     public bool IsForced { get; init; }

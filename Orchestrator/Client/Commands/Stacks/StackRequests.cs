@@ -36,19 +36,19 @@ internal sealed class StackRequests
         var replaced = Steps.ReplacedWriters(); // removed early, because another service takes over their data
         Add(Steps.Networks.Select(CreateNetwork));
         // New names come early: version 0.3 cannot validate them in advance, and a refusal must leave tasks unchanged.
-        Add(namesByIsNew[true].Select(pair => WriteName(pair.First, pair.Second.Location)));
+        Add(namesByIsNew[true].Select(pair => WriteServiceName(pair.First, pair.Second.Location)));
         Add(_secrets.Writes(ns.Plan.Secrets));
         Add(_configs.Writes(ns.Plan.Configs));
         Add(replaced.Select(service => RemoveService(service, DeploymentPhases.Change)));
         Add(BindPaths());
         // Changed names precede the services, whose tasks resolve them as soon as they start.
-        Add(namesByIsNew[false].Select(pair => WriteName(pair.First, pair.Second.Location)));
+        Add(namesByIsNew[false].Select(pair => WriteServiceName(pair.First, pair.Second.Location)));
         AddServices();
         var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes([.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
         Add(backups.Removals());
         Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
-        Add(Steps.RemovedNames.Select(RemoveName));
+        Add(Steps.RemovedNames.Select(RemoveServiceName));
         Add(Steps.RemovedSecrets.Select(_secrets.Removal));
         Add(Steps.RemovedConfigs.Select(_configs.Removal));
     }
@@ -80,7 +80,7 @@ internal sealed class StackRequests
     public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
     {
         var bind = _all.Find(request => request.Body is PathBindRequestDto);
-        await PreparePathsAsync(_ => Task.FromResult(RequestPlan.ResultOf(bind!).Paths!), ct);
+        await PreparePathsAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(bind!).Paths!), ct);
         return Steps.Services.Any(step => step.IsChange) ? _all : _all.Where(request => request != bind);
     }
 
@@ -92,7 +92,7 @@ internal sealed class StackRequests
         foreach (var request in requests)
         {
             if (Namespace is not null)
-                request.After = [Namespace, .. request.After];
+                request.Prerequisites = [Namespace, .. request.Prerequisites];
             _all.Add(request);
             _byActionAndName[$"{request.Action} {request.Name}"] = request;
         }
@@ -112,7 +112,7 @@ internal sealed class StackRequests
         }
     }
 
-    private IEnumerable<StackRequest> Earlier(string action, IEnumerable<string?> names) =>
+    private IEnumerable<StackRequest> EarlierRequests(string action, IEnumerable<string?> names) =>
         names.Select(name => _byActionAndName.GetValueOrDefault($"{action} {name}")).OfType<StackRequest>();
 
     private StackRequest WriteNamespace()
@@ -122,7 +122,7 @@ internal sealed class StackRequests
         return new(run, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
         {
             Subject = $"namespace {body.Name}", Body = body,
-            Lines = [$"{(_ns.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
+            OutputLines = [$"{(_ns.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
             MapError = error => _ns is { IsNew: false, Plan.Name: StackNames.Applied }
                 ? StackRequest.NeedsAdministrator(error)
                 : error,
@@ -136,7 +136,7 @@ internal sealed class StackRequests
     {
         return new(Run, "create network", network.Name!, SendAsync)
         {
-            Subject = $"network {network.Name}", Body = network, Lines = [$"Creating network {network.Name}"],
+            Subject = $"network {network.Name}", Body = network, OutputLines = [$"Creating network {network.Name}"],
             Location = _ns.Plan.Networks.First(planned => planned.Name == network.Name).Location,
             Tolerates = CommonNetworks.IsMarked(network.Labels) ? IsCreatedConcurrently : null,
         };
@@ -157,14 +157,14 @@ internal sealed class StackRequests
         }
     }
 
-    private StackRequest WriteName(ServiceNameStep step, SourceLocation location)
+    private StackRequest WriteServiceName(ServiceNameStep step, SourceLocation location)
     {
         var (wanted, before) = step;
         return new(Run, before is null ? "create service-name" : "update service-name", wanted.Name!, SendAsync)
         {
             Subject = $"service name {wanted.Name}", Body = wanted, Location = location,
-            After = [.. Earlier("create network", [wanted.Network])],
-            Lines = [$"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}"],
+            Prerequisites = [.. EarlierRequests("create network", [wanted.Network])],
+            OutputLines = [$"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}"],
         };
 
         Task SendAsync(CancellationToken ct) => before is null
@@ -218,18 +218,18 @@ internal sealed class StackRequests
         var spec = step.Wanted;
         // A rotation updates every service that uses the secret or config, even one that is about to drop it.
         var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
-            Earlier("rotate secret", x.SecretNames()).Concat(Earlier("rotate config", x.ConfigNames())));
+            EarlierRequests("rotate secret", x.SecretNames()).Concat(EarlierRequests("rotate config", x.ConfigNames())));
         var line = step.Before is null
             ? $"Creating service {step.Name}"
             : $"Updating service {step.Name} (id: {step.Before.Id})";
-        StackRequest[] updates = [.. rotations, .. Earlier("update service", [step.Name])];
+        StackRequest[] updates = [.. rotations, .. EarlierRequests("update service", [step.Name])];
         return new(Run, step.Before is null ? "create service" : "update service", step.Name, SendAsync)
         {
-            Lines = [line], RegistryAuth = step.RegistryAuth,
+            OutputLines = [line], RegistryAuth = step.RegistryAuth,
             Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec,
             IsForced = step.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
-            After = [.. updates, .. Prerequisites(step)],
+            Prerequisites = [.. updates, .. Prerequisites(step)],
         };
 
         async Task SendAsync(CancellationToken ct)
@@ -243,23 +243,23 @@ internal sealed class StackRequests
 
     private IEnumerable<StackRequest> Prerequisites(ServiceStep step) =>
     [
-        .. Earlier("create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
-        .. Earlier("create secret", step.Wanted.SecretNames()), .. Earlier("create config", step.Wanted.ConfigNames()),
+        .. EarlierRequests("create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
+        .. EarlierRequests("create secret", step.Wanted.SecretNames()), .. EarlierRequests("create config", step.Wanted.ConfigNames()),
         // A service is sent after the jobs that it waits for, or their previous runs would count as the new ones.
-        .. Earlier("create service", step.AwaitedJobs), .. Earlier("update service", step.AwaitedJobs),
+        .. EarlierRequests("create service", step.AwaitedJobs), .. EarlierRequests("update service", step.AwaitedJobs),
     ];
 
     private StackRequest RemoveService(ServiceDto service, string phase) =>
         new(Run, "remove service", service.Spec.Name!, ct => Run.Api.RemoveServiceAsync(service.Id, ct))
         {
             Subject = $"removing service {service.Spec.Name}", Phase = phase,
-            Lines = [$"Removing service {service.Spec.Name}"],
+            OutputLines = [$"Removing service {service.Spec.Name}"],
         };
 
-    private StackRequest RemoveName(ServiceNameDto name) =>
+    private StackRequest RemoveServiceName(ServiceNameDto name) =>
         new(Run, "remove service-name", name.Spec.Name!, ct => Run.Api.RemoveServiceNameAsync(name.Id, ct))
         {
             Subject = $"removing service name {name.Spec.Name}", Phase = DeploymentPhases.Prune,
-            Lines = [$"Removing service name {name.Spec.Name}"],
+            OutputLines = [$"Removing service name {name.Spec.Name}"],
         };
 }

@@ -38,7 +38,7 @@ internal static class StackRollback
     private static async Task<StackRollbackDto?> TrySubmitAsync(
         Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
     {
-        using var api = RequestPlan.ClientFor(run, plan.Changes.Count);
+        using var api = DeploymentBatch.ClientFor(run, plan.Changes.Count);
         try
         {
             return await api.RollBackStackAsync(stack, plan.Revision, ct);
@@ -55,13 +55,13 @@ internal static class StackRollback
     {
         Announce(run, stack, rollback);
         // The leader defers some removals until the services are ready, so those are printed after the wait.
-        var isDeferred = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
-        foreach (var change in isDeferred[false])
+        var byDeferred = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
+        foreach (var change in byDeferred[false])
             run.Out.WriteLine(LineOf(change));
         ServiceUpdateCalls.Warn(run, rollback.Warnings);
         StackDeployment.AnnounceDeferred(run, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(run, stack, rollback, timeout, ct);
-        foreach (var change in exitCode == ExitCode.Ok ? isDeferred[true] : [])
+        foreach (var change in exitCode == ExitCode.Ok ? byDeferred[true] : [])
             run.Out.WriteLine(LineOf(change));
         return exitCode;
     }
@@ -127,9 +127,9 @@ internal static class StackRollback
             || plan.Changes.Any(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Create }))
             return [];
         var restored = plan.Services.ToHashSet(StringComparer.Ordinal);
-        var isKept = (await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
+        var byKept = (await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
             .ToLookup(service => restored.Contains(service.Spec.Name!));
-        var names = DeferredRemovals.Choose(isKept[false], isKept[true], wanted: []);
+        var names = DeferredRemovals.Choose(byKept[false], byKept[true], wanted: []);
         return removals.FindAll(change => names.Contains(change.Name));
     }
 

@@ -80,8 +80,8 @@ internal sealed record StackSteps
                 .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
                     .Select(network => network.IsShared ? CommonNetworks.Marked(network.Request!) : network.Request!),
             ],
-            Secrets = Files(plan.Secrets, state.Secrets, (_, file) => !state.ChangedSecrets.Contains(file.Name!)),
-            Configs = Files(plan.Configs, state.Configs, (before, file) =>
+            Secrets = DiffFiles(plan.Secrets, state.Secrets, (_, file) => !state.ChangedSecrets.Contains(file.Name!)),
+            Configs = DiffFiles(plan.Configs, state.Configs, (before, file) =>
                 (before.Spec.Data ?? default).Span.SequenceEqual((file.Data ?? default).Span)),
             Services =
             [
@@ -99,7 +99,7 @@ internal sealed record StackSteps
                         backup.Policy, policies.GetValueOrDefault(backup.Policy.Volume), backup.Location))
                     .Where(step => step.IsChange),
             ],
-            UndeclaredBackups = Undeclared(plan, state),
+            UndeclaredBackups = UndeclaredPolicies(plan, state),
             Folder = plan.Folder,
             ProjectPaths = plan.ProjectPaths,
             PopulatedVolumes = plan.PopulatedVolumes,
@@ -121,9 +121,9 @@ internal sealed record StackSteps
             Removed =
                 [.. state.Services.Where(x => IsInStack(x.Spec.Labels) && !services.Contains(x.Spec.Name))],
             RemovedNames = [.. state.Names.Where(x => IsInStack(x.Spec.Labels) && !names.Contains(x.Spec.Name))],
-            RemovedSecrets = Dropped(plan.Secrets, state.Secrets),
-            RemovedConfigs = Dropped(plan.Configs, state.Configs),
-            RemovedBackups = Undeclared(plan, state),
+            RemovedSecrets = PrunedFiles(plan.Secrets, state.Secrets),
+            RemovedConfigs = PrunedFiles(plan.Configs, state.Configs),
+            RemovedBackups = UndeclaredPolicies(plan, state),
             UndeclaredBackups = [],
         };
 
@@ -131,7 +131,7 @@ internal sealed record StackSteps
         bool IsInStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
-        ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
+        ImmutableArray<TaskFileDto> PrunedFiles(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
         [
             .. existing.Where(file => plan.IsFromManifests && IsInStack(file.Spec.Labels)
                     && StackNames.OriginOf(file.Spec.Labels) is not null)
@@ -144,23 +144,23 @@ internal sealed record StackSteps
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
         var handover = new Core.Model.WriterHandover<ServiceSpecDto>(
-            Services.Select(step => (step.Before?.Spec, step.Wanted)), Written);
+            Services.Select(step => (step.Before?.Spec, step.Wanted)), WrittenVolumes);
         return Removed.RemoveAll(service => !handover.Replaces(service.Spec));
 
-        static IEnumerable<string> Written(ServiceSpecDto? spec) =>
+        static IEnumerable<string> WrittenVolumes(ServiceSpecDto? spec) =>
             from mount in spec?.Mounts() ?? []
             where mount is { ReadOnly: false, Source.Length: > 0 }
                 && mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver
             select mount.Source!.TrimEnd('/');
     }
 
-    private static ImmutableArray<BackupPolicyDto> Undeclared(StackPlan plan, StackState state) =>
+    private static ImmutableArray<BackupPolicyDto> UndeclaredPolicies(StackPlan plan, StackState state) =>
     [
         .. (state.Backups ?? []).Where(policy => policy.Stack == plan.Name)
             .ExceptBy(plan.Backups.Select(backup => backup.Policy.Volume), policy => policy.Volume),
     ];
 
-    private static ImmutableArray<FileStep> Files(
+    private static ImmutableArray<FileStep> DiffFiles(
         ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing,
         Func<TaskFileDto, TaskFileSpecDto, bool> hasSameData)
     {

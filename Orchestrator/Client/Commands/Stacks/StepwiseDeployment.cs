@@ -4,9 +4,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// Sends a deployment's requests one by one, if a manager is older than version 0.5 or they exceed one Raft log entry.
 /// They are derived from the files and the state, so the same command completes an interrupted deployment.
 /// </summary>
-/// <param name="isOrdered">a manager has validated the requests in this order; false before version 0.4</param>
+/// <param name="isOrderValidated">a manager has validated the requests in this order; false before version 0.4</param>
 internal sealed class StepwiseDeployment(
-    IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
+    IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrderValidated, DeploymentLog log)
 {
     private readonly List<StackRequest> _deferred = [];
     private readonly HashSet<NamespaceStep> _withOpenRevision = [];
@@ -21,7 +21,7 @@ internal sealed class StepwiseDeployment(
         if (waits)
             _deferred.AddRange(steps.SelectMany(DeferredRemovalsOf));
         var first = requests.Except(_deferred).ToList();
-        if (isOrdered)
+        if (isOrderValidated)
             foreach (var request in first)
                 await SendAsync(request, ct);
         else
@@ -51,7 +51,7 @@ internal sealed class StepwiseDeployment(
         var services = ns.Steps.Services;
         if (ns.Plan.IsFromManifests)
             return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.NamespaceOf(x) == ns)];
-        if (!isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
+        if (!isOrderValidated || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
             return [];
         var names = DeferredRemovals.Choose(
             ns.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),

@@ -35,7 +35,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
         if (Array.Find(routes, route => valueOf(route) != valueOf(first)) is not { } other)
             workload.Options.Labels[label] = valueOf(first)!;
         else if (Array.Find(RouteOptions.PerRoute, option => option.Label == label) is { } option)
-            return ItemsOf(option, routes, valueOf).Select(item => item.ToString());
+            return ScopedOptionsOf(option, routes, valueOf).Select(item => item.ToString());
         else if (label == HttpOptions.RateLimit.Label)
             other.Field.Warn($"the rate limit has no effect unless all routes to {workload.Source.Name} have it");
         else
@@ -48,7 +48,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
     /// Emits the option for each route that differs from its parent path. The gateway inherits options from a shorter
     /// path and an Ingress does not, so an inherited value is reset where needed.
     /// </summary>
-    private static IEnumerable<ScopedOption> ItemsOf(
+    private static IEnumerable<ScopedOption> ScopedOptionsOf(
         ServiceOption option, IngressRoute[] routes, Func<IngressRoute, string?> valueOf)
     {
         var restrictsAccess = option == GatewayOptions.BasicAuth || option == GatewayOptions.AllowedClients
@@ -83,7 +83,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             labels.TryAdd(GatewayOptions.StripPrefix.Label, "true");
         if (route.AuthUrl.Text is not { } url)
             return labels;
-        if (AuthAddress.Parse(AddressOf(url, route) ?? "").Value is { } address)
+        if (AuthAddress.Parse(AuthBackendUrlOf(url, route) ?? "").Value is { } address)
             labels[RouteOptions.ForwardAuth.Label] = address.Url;
         else
             route.AuthUrl.Error("must lead to a Service, and the site would be open without it: use "
@@ -92,7 +92,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
     }
 
     /// <summary>Resolves an auth URL, such as <c>https://$host/oauth2/auth</c>, to its backend's address.</summary>
-    private string? AddressOf(string url, IngressRoute route)
+    private string? AuthBackendUrlOf(string url, IngressRoute route)
     {
         if (url.Split('/', 4) is not [var scheme, "", var authority, .. var rest])
             return null;
@@ -102,13 +102,13 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{target}";
 
         // The protected application is no auth server: it may respond with 200 to every path, approving every request.
-        var server = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
+        var authRoute = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
-        if (server is null || server.Name == route.Host || (server.Backend, server.Port) == (route.Backend, route.Port))
+        if (authRoute is null || authRoute.Name == route.Host || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))
             return null;
-        if (server.StripsPrefix)
-            target = $"/{target[server.Path.Length..].TrimStart('/')}";
-        var usesTls = RouteOptions.BackendTls.Read(server.Options.Labels);
-        return $"{(usesTls ? "https" : "http")}://{server.Backend.ServiceName}:{server.Port}{target}";
+        if (authRoute.StripsPrefix)
+            target = $"/{target[authRoute.Path.Length..].TrimStart('/')}";
+        var usesTls = RouteOptions.BackendTls.Read(authRoute.Options.Labels);
+        return $"{(usesTls ? "https" : "http")}://{authRoute.Backend.ServiceName}:{authRoute.Port}{target}";
     }
 }

@@ -16,7 +16,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var routes = new IngressRoutes(set, services, files);
         foreach (var ingress in set.All("Ingress"))
             routes.Add(ingress);
-        var secure = SecureBackends([.. routes._routes.Values]);
+        var secure = BackendsWithTls([.. routes._routes.Values]);
         var byHost = routes._routes.Values.ToLookup(route => route.Host);
         foreach (var group in routes._routes.Values.GroupBy(route => route.Backend))
         {
@@ -26,7 +26,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     }
 
     /// <summary>TLS is set per service and must agree per host, so it spreads to all backends sharing a host.</summary>
-    private static HashSet<Workload> SecureBackends(IngressRoute[] routes)
+    private static HashSet<Workload> BackendsWithTls(IngressRoute[] routes)
     {
         var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
         var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost }); // "*" spreads nothing
@@ -57,8 +57,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var path = rule["path"].Text ?? "/";
         if (rule["pathType"].Text == "Exact")
             rule["pathType"].Warn("Exact is served as a prefix, so the paths below it are routed too");
-        (string Suffix, string Target)[] forms = [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
-        foreach (var (suffix, target) in forms)
+        (string Suffix, string Target)[] prefixStrippingPatterns = [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
+        foreach (var (suffix, target) in prefixStrippingPatterns)
             if (path.EndsWith(suffix, StringComparison.Ordinal) && rewrite.Text == target)
                 return (path[..^suffix.Length].TrimEnd('/'), true);
         var prefix = (path.EndsWith("/*", StringComparison.Ordinal) ? path[..^1] : path).TrimEnd('/');

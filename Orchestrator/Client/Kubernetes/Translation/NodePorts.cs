@@ -44,17 +44,17 @@ internal sealed class NodePorts
         if (service.Backends.Length > 1)
             type.Error("a published port leads to one workload, but the Service selects "
                 + string.Join(" and ", service.Backends.Select(backend => backend.Source.Name)));
-        var entries = new List<string>();
+        var labelEntries = new List<string>();
         foreach (var port in service.Ports)
-            PublishPort(service, port, type, entries);
+            PublishPort(service, port, type, labelEntries);
         var name = service.Name.Spec;
-        if (entries.Count > 0)
+        if (labelEntries.Count > 0)
             name.Labels = name.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
-                .SetItem(RolloutLabels.Published, string.Join(',', entries));
+                .SetItem(RolloutLabels.Published, string.Join(',', labelEntries));
     }
 
     /// <summary>Publishes the nodePort and a LoadBalancer's own port; failing both, a dynamic port (0).</summary>
-    private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> entries)
+    private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> labelEntries)
     {
         var nodePort = port.Field["nodePort"];
         if (service.Backends is not [var backend] || port.Target is not { } target)
@@ -64,7 +64,7 @@ internal sealed class NodePorts
         if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
             isPublished |= TryPublish(port.Port, port.Field.Warn, ", so another one is published: see service ls");
         if (!isPublished)
-            entries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
+            labelEntries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
         if (!isPublished && !backend.Ports.Contains(Config(0)))
             backend.Ports.Add(Config(0));
         if (service.Name.Spec.BySource) // session affinity by client IP
@@ -78,7 +78,7 @@ internal sealed class NodePorts
                 return false;
             }
             backend.Ports.Add(Config(number));
-            entries.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
+            labelEntries.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
             return true;
         }
 

@@ -117,14 +117,14 @@ internal static class PodAutoscalers
             external.Skip("has no effect: the metric and its labels need names that are valid in Prometheus");
         else if (DecimalOf(value) is { } target)
         {
-            var matchers = terms.Length == 0 ? "" : $"{{{string.Join(',', terms.Select(Matcher))}}}";
+            var matchers = terms.Length == 0 ? "" : $"{{{string.Join(',', terms.Select(PromQlMatcher))}}}";
             workload.Options.Set(AutoscaleOptions.Query, $"sum({name}{matchers})", external);
             return $"{(average.Exists ? "query" : "query-value")}={target}";
         }
         return null;
     }
 
-    private static string Matcher(LabelRequirement term) => term.Key + term switch
+    private static string PromQlMatcher(LabelRequirement term) => term.Key + term switch
     {
         { Operator: "In", Values: [var only] } => $"={Quoted(only)}",
         { Operator: "In" or "NotIn" } => (term.Operator == "In" ? "=~" : "!~")

@@ -65,7 +65,7 @@ internal sealed class PodVolumes
             if (!_sources.TryGetValue(name, out var source))
                 entry["name"].Error($"the pod has no volume {Excerpt.Of(name)}");
             else if (source.Files is not null)
-                mounts.AddRange(Project(source.Files, entry, target, subPath, files));
+                mounts.AddRange(ProjectFiles(source.Files, entry, target, subPath, files));
             else if (source.Mount is not null)
                 mounts.Add(MountAt(source, entry, target, subPath));
         }
@@ -78,18 +78,18 @@ internal sealed class PodVolumes
         Path.TrimEndingDirectorySeparator(Path.GetFullPath(entry["mountPath"].Text!, "/"));
 
     /// <summary>Adds a volume's secrets and configs to <paramref name="files"/>, by path in the container.</summary>
-    private static MountDto[] Project(
-        IReadOnlyDictionary<string, ProjectedFile> all, Field entry, string target, string subPath,
+    private static MountDto[] ProjectFiles(
+        IReadOnlyDictionary<string, ProjectedFile> volumeFiles, Field entry, string target, string subPath,
         SortedDictionary<string, ProjectedFile> files)
     {
         _ = entry["readOnly"]; // such files are always read-only
-        if (all.TryGetValue(subPath, out var single))
+        if (volumeFiles.TryGetValue(subPath, out var single))
         {
             files[target] = single;
             return [];
         }
         var count = files.Count;
-        foreach (var (path, file) in all)
+        foreach (var (path, file) in volumeFiles)
             if ((subPath.Length == 0 ? path : RelativePath.Below(path, subPath)) is { } below)
                 files[$"{target}/{below}"] = file;
         if (subPath.Length > 0 && files.Count == count)

@@ -24,7 +24,7 @@ internal sealed class ServiceConnections
     {
         var ports = ServicePorts.Of(service);
         var mode = service.Text(Mode);
-        if (mode is null or "default" || !IsAvailable(mode, service))
+        if (mode is null or "default" || !AcceptModeOrWarn(mode, service))
             return new ServiceConnections { Attachments = Attach(key, service, stack), Ports = ports };
         if (ports is not null)
             service.Warning("ports", mode == "host"
@@ -56,7 +56,7 @@ internal sealed class ServiceConnections
     private static bool ListsNetworks(Section service) =>
         service.Find(Networks) is not (null or YamlList { Items.IsEmpty: true } or YamlMap { Entries.IsEmpty: true });
 
-    private static bool IsAvailable(string mode, Section service)
+    private static bool AcceptModeOrWarn(string mode, Section service)
     {
         var hasNetworks = ListsNetworks(service);
         if (!hasNetworks && IsSupported(mode))
@@ -95,11 +95,11 @@ internal sealed class ServiceConnections
     }
 
     private static NetworkAttachmentDto Attach(
-        string name, string key, IReadOnlyList<string>? aliases, IEnumerable<string> implied,
+        string name, string key, IReadOnlyList<string>? aliases, IEnumerable<string> impliedAliases,
         IReadOnlyDictionary<string, string>? options) => new()
         {
             Target = name,
-            Aliases = NodeLocal.Contains(name) ? aliases : [.. aliases ?? [], key, .. implied],
+            Aliases = NodeLocal.Contains(name) ? aliases : [.. aliases ?? [], key, .. impliedAliases],
             DriverOpts = options,
         };
 }

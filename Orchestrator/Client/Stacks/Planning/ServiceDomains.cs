@@ -10,7 +10,7 @@ internal static class ServiceDomains
     private const string Labels = "deploy.labels";
     private const string Expose = "expose";
 
-    public static ImmutableSortedDictionary<string, string> Complete(
+    public static ImmutableSortedDictionary<string, string> ResolveLabels(
         ServiceSpecDto spec, Section service, Stack stack)
     {
         var labels = spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);

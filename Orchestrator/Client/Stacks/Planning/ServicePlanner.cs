@@ -36,7 +36,7 @@ internal static class ServicePlanner
             RollbackConfig = deployment.Update("rollback_config", "pause", "continue"),
             EndpointSpec = new EndpointSpecDto { Mode = deployment.EndpointMode, Ports = connections.Ports },
         };
-        spec.Labels = ServiceDomains.Complete(spec, service, stack);
+        spec.Labels = ServiceDomains.ResolveLabels(spec, service, stack);
         var build = ServiceBuild.Of(service, container.Image, stack);
         spec.TaskTemplate.Pod = ServicePod.Of(key, build?.Image, stack);
         IgnoredKeys.Warn(service);

@@ -119,7 +119,7 @@ internal sealed class StackContents
             content.Error("template_driver", "cannot be combined with driver: include the secret in a templated "
                 + "config or secret instead");
         content.ReportUnknownKeys();
-        StackNaming.CheckFileName(request.Name, content);
+        StackNaming.CheckSecretOrConfigName(request.Name, content);
         return new PlannedFile(request.Name, request, content.Location);
     }
 

@@ -32,7 +32,7 @@ internal sealed record StackNaming(string Stack)
                 + "(letters, digits, - and _), starting and ending with a letter or digit");
     }
 
-    public static void CheckFileName(string name, Section section)
+    public static void CheckSecretOrConfigName(string name, Section section)
     {
         if (!IsName(name, MaxFileNameLength, "-_."))
             section.Error($"\"{Excerpt.Of(name)}\" is not a valid name: use at most {MaxFileNameLength} characters "

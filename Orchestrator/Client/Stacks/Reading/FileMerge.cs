@@ -16,30 +16,30 @@ internal static class FileMerge
         new Dictionary<string, Func<YamlValue, YamlValue, string, YamlValue>>
         {
             ["services.*.build"] = Build,
-            ["services.*.build.args"] = Pairs,
-            ["services.*.build.labels"] = Pairs,
+            ["services.*.build.args"] = MergeKeyValues,
+            ["services.*.build.labels"] = MergeKeyValues,
             ["services.*.command"] = Replace,
             ["services.*.entrypoint"] = Replace,
             ["services.*.healthcheck.test"] = Replace,
             ["services.*.logging"] = Logging,
-            ["services.*.environment"] = Pairs,
-            ["services.*.labels"] = Pairs,
-            ["services.*.annotations"] = Pairs,
-            ["services.*.sysctls"] = Pairs,
-            ["services.*.deploy.labels"] = Pairs,
-            ["networks.*.labels"] = Pairs,
-            ["volumes.*.labels"] = Pairs,
+            ["services.*.environment"] = MergeKeyValues,
+            ["services.*.labels"] = MergeKeyValues,
+            ["services.*.annotations"] = MergeKeyValues,
+            ["services.*.sysctls"] = MergeKeyValues,
+            ["services.*.deploy.labels"] = MergeKeyValues,
+            ["networks.*.labels"] = MergeKeyValues,
+            ["volumes.*.labels"] = MergeKeyValues,
             ["volumes.*.x-swarmnet-backup.command"] = Replace,
             ["volumes.*.x-swarmnet-backup.restore-command"] = Replace,
-            ["secrets.*.labels"] = Pairs,
-            ["configs.*.labels"] = Pairs,
-            ["services.*.networks"] = Names,
-            ["services.*.depends_on"] = Names,
+            ["secrets.*.labels"] = MergeKeyValues,
+            ["configs.*.labels"] = MergeKeyValues,
+            ["services.*.networks"] = MergeNames,
+            ["services.*.depends_on"] = MergeNames,
             ["services.*.ports"] = Ports,
             ["services.*.volumes"] = Keyed(MountKey),
             ["services.*.devices"] = Keyed(DeviceKey),
-            ["services.*.secrets"] = Files("/run/secrets"),
-            ["services.*.configs"] = Files("/"),
+            ["services.*.secrets"] = SecretsOrConfigs("/run/secrets"),
+            ["services.*.configs"] = SecretsOrConfigs("/"),
             ["services.*.extra_hosts"] = Hosts,
             ["services.*.dns"] = Appended(item => (item as YamlText)?.Text),
             ["services.*.dns_opt"] = Lists,
@@ -96,7 +96,7 @@ internal static class FileMerge
     }
 
     /// <summary>Merges KEY=VALUE settings. A bare KEY is meaningful, so it replaces one with a value.</summary>
-    private static YamlValue Pairs(YamlValue prior, YamlValue later, string path)
+    private static YamlValue MergeKeyValues(YamlValue prior, YamlValue later, string path)
     {
         if (ShortForms.Pairs(prior) is not { } first || ShortForms.Pairs(later) is not { } second)
             return later;
@@ -109,7 +109,7 @@ internal static class FileMerge
         return new YamlMap([.. entries.Values], later.Location);
     }
 
-    private static YamlValue Names(YamlValue prior, YamlValue later, string path) =>
+    private static YamlValue MergeNames(YamlValue prior, YamlValue later, string path) =>
         ShortForms.Names(prior) is { } first && ShortForms.Names(later) is { } second
             ? Merge(first, second, path)
             : later;
@@ -126,13 +126,13 @@ internal static class FileMerge
             ],
             later.Location);
 
-    private static YamlList Ports(YamlValue prior, YamlValue later, string path) => WarnIfShorter(
+    private static YamlList Ports(YamlValue prior, YamlValue later, string path) => WarnIfComposeKeepsMore(
         MergeByKey(prior, later, PortKey), MergeByKey(prior, later, port => $"{PortKey(port)} {PortOf(port).Target}"),
         prior, "published port");
 
     /// <param name="merged">the result under the rules of <c>docker stack deploy</c></param>
     /// <param name="byCompose">the result under the rules of Docker Compose</param>
-    private static YamlList WarnIfShorter(YamlList merged, YamlList byCompose, YamlValue prior, string key) =>
+    private static YamlList WarnIfComposeKeepsMore(YamlList merged, YamlList byCompose, YamlValue prior, string key) =>
         merged with
         {
             Warning = merged.Items.Length < byCompose.Items.Length
@@ -146,10 +146,10 @@ internal static class FileMerge
 
     /// <summary>A secret or config replaces one with its source (as docker stack) or target (as Compose).</summary>
     /// <param name="folder">the base of relative targets</param>
-    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (prior, later, _) =>
+    private static Func<YamlValue, YamlValue, string, YamlValue> SecretsOrConfigs(string folder) => (prior, later, _) =>
     {
         var merged = MergeByKey(MergeByKey(prior, later, SourceKey), later, TargetKey);
-        return WarnIfShorter(merged, MergeByKey(prior, later, TargetKey), prior, "source");
+        return WarnIfComposeKeepsMore(merged, MergeByKey(prior, later, TargetKey), prior, "source");
 
         string? TargetKey(YamlValue item)
         {

@@ -2,13 +2,13 @@ namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Reads Compose files, interpolates and merges them, and resolves include and extends.</summary>
 internal sealed class ProjectReader(
-    SourceFiles sources, ProblemList problems, ImmutableArray<string> including, ProjectVariables variables)
+    SourceFiles sources, ProblemList problems, ImmutableArray<string> includeChain, ProjectVariables variables)
 {
     private const int MaxDepth = 32;
     private const int MaxServices = 1000;
     private const string Extends = "extends";
 
-    private readonly Dictionary<string, YamlMap?> _extended = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, YamlMap?> _servicesByFile = new(StringComparer.Ordinal);
 
     public ProjectVariables Variables { get; } = variables;
 
@@ -31,7 +31,7 @@ internal sealed class ProjectReader(
         var merged = local.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
         var model = ResolveExtends(merged, skipped: []);
-        return included.Count == 0 ? model : Override(included.Aggregate(Join), model);
+        return included.Count == 0 ? model : Override(included.Aggregate(JoinIncluded), model);
     }
 
     private YamlMap? ReadFile(ComposeFile file, SourceLocation origin)
@@ -58,15 +58,15 @@ internal sealed class ProjectReader(
             problems.Error(value.Location, "include requires a file path, such as - ./db/compose.yml");
             return null;
         }
-        if (files.FirstOrDefault(path => path == parent.Path || including.Contains(path)) is { } cycle)
+        if (files.FirstOrDefault(path => path == parent.Path || includeChain.Contains(path)) is { } cycle)
             throw problems.Fatal(value.Location, $"{cycle} includes itself");
-        if (including.Length >= MaxDepth)
+        if (includeChain.Length >= MaxDepth)
             throw problems.Fatal(value.Location, $"includes are nested more than {MaxDepth} files deep");
         var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
             ? sources.FullPath(given.Text, parent.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
         var nested = Variables.WithFiles(EnvironmentFiles(value, parent, folder), value.Location, sources, problems);
-        return new ProjectReader(sources, problems, [.. including, parent.Path, .. files], nested)
+        return new ProjectReader(sources, problems, [.. includeChain, parent.Path, .. files], nested)
             .Read([.. files.Select(path => sources.Describe(path, folder))]);
     }
 
@@ -82,14 +82,14 @@ internal sealed class ProjectReader(
     private static YamlMap Override(YamlMap included, YamlMap model)
     {
         foreach (var section in included.Entries)
-            if (section.Value is YamlMap below && !Interpolation.IsIgnored(section.Key))
+            if (section.Value is YamlMap includedSection && !Interpolation.IsIgnored(section.Key))
                 model = model.With(section.Key,
-                    model.Find(section.Key) is YamlMap above ? FileMerge.Merge(below, above, section.Key) : below);
+                    model.Find(section.Key) is YamlMap localSection ? FileMerge.Merge(includedSection, localSection, section.Key) : includedSection);
         return model;
     }
 
     /// <summary>Included files may not override each other's objects, which would be hard to debug.</summary>
-    private YamlMap Join(YamlMap model, YamlMap included)
+    private YamlMap JoinIncluded(YamlMap model, YamlMap included)
     {
         foreach (var section in included.Entries)
         {
@@ -122,7 +122,7 @@ internal sealed class ProjectReader(
         foreach (var entry in services.Entries)
         {
             var value = entry.Value is YamlMap service && !skipped.Contains(entry.Key)
-                ? Extended(service, services, 0) with { Tag = service.Tag }
+                ? ResolveService(service, services, 0) with { Tag = service.Tag }
                 : entry.Value;
             size += value.Size;
             if (size > YamlReader.MaxSize)
@@ -133,7 +133,7 @@ internal sealed class ProjectReader(
         return model.With("services", new YamlMap(entries.ToImmutable(), services.Location) { Tag = services.Tag });
     }
 
-    private YamlMap Extended(YamlMap service, YamlMap siblings, int depth)
+    private YamlMap ResolveService(YamlMap service, YamlMap siblings, int depth)
     {
         if (service.Find(Extends) is not { } extends)
             return service;
@@ -150,12 +150,12 @@ internal sealed class ProjectReader(
         }
         if (extends is YamlMap options && options.Find("file") is YamlText file)
         {
-            if (ExtendedFile(file) is not { } other)
+            if (ReadExtendedServices(file) is not { } other)
                 return local;
             siblings = other;
         }
         if (siblings.Find(baseName) is YamlMap found)
-            return FileMerge.Merge(Extended(found, siblings, depth + 1), local, FileMerge.Service);
+            return FileMerge.Merge(ResolveService(found, siblings, depth + 1), local, FileMerge.Service);
         problems.Error(name.Location, $"cannot extend service {baseName}: it is not defined. "
             + Suggestions.DidYouMean(Excerpt.Of(baseName), siblings.Entries.Select(entry => entry.Key)));
         return local;
@@ -171,14 +171,14 @@ internal sealed class ProjectReader(
     }
 
     /// <returns>the file's services section</returns>
-    private YamlMap? ExtendedFile(YamlText file)
+    private YamlMap? ReadExtendedServices(YamlText file)
     {
         var path = sources.FullPath(file.Text, file.Location.Source.Folder);
-        if (!_extended.TryGetValue(path, out var services))
+        if (!_servicesByFile.TryGetValue(path, out var services))
         {
             var folder = Path.GetDirectoryName(path) ?? "/";
             var model = ReadFile(sources.Describe(path, folder), file.Location);
-            _extended[path] = services = model?.Find("services") as YamlMap;
+            _servicesByFile[path] = services = model?.Find("services") as YamlMap;
             if (model is not null && services is null)
                 problems.Error(file.Location, $"{path} has no services");
         }

@@ -32,7 +32,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         {
             AffinityKey.Image => [],
             AffinityKey.Task =>
-                state.Tasks.Values.Where(task => IsNamed(affinity, task)).Select(task => task.ServiceId),
+                state.Tasks.Values.Where(task => MatchesTask(affinity, task)).Select(task => task.ServiceId),
             _ => ServicesOf(affinity, request),
         });
 
@@ -84,7 +84,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         };
 
     /// <param name="includeLost">includes lost nodes, where replaced tasks may still be running</param>
-    private IEnumerable<int> NodesOf(ServiceId service, bool includeLost) => state.PlacedOf(service)
+    private IEnumerable<int> NodesOf(ServiceId service, bool includeLost) => state.TaskCountsByNode(service)
         .Select(usage => table.Find(usage.Key)).OfType<Candidate>()
         .Where(candidate => includeLost || candidate.Node.IsReady || HasDesiredTask(service, candidate))
         .Select(candidate => candidate.Index)
@@ -143,13 +143,13 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     }
 
     private static IEnumerable<string> ValuesOf(Affinity affinity, string value, SchedulingRequest request) =>
-        affinity.IncludesSelf ? [value, .. LabelsOf(request.Spec, affinity.Label)] : [value];
+        affinity.IncludesSelf ? [value, .. LabelValuesOf(request.Spec, affinity.Label)] : [value];
 
     private ILookup<string, Service> ServicesByLabel(string label)
     {
         if (!_servicesByLabel.TryGetValue(label, out var services))
             _servicesByLabel.Add(label, services = state.Services.Values
-                .SelectMany(service => LabelsOf(service.Spec, label).Select(value => (value, service)))
+                .SelectMany(service => LabelValuesOf(service.Spec, label).Select(value => (value, service)))
                 .ToLookup(pair => pair.value, pair => pair.service, StringComparer.Ordinal));
         return services;
     }
@@ -160,15 +160,15 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         {
             AffinityKey.Service =>
                 affinity.MatchesAny([spec.Name, id.Value]) || (affinity.IncludesSelf && id == request.Service),
-            AffinityKey.Stack => affinity.MatchesAny(LabelsOf(spec, affinity.Label))
-                || (affinity.IncludesSelf && LabelsOf(spec, affinity.Label) is [var stack, ..]
-                    && LabelsOf(request.Spec, affinity.Label).Contains(stack)),
-            AffinityKey.Label => affinity.MatchesAny(LabelsOf(spec, affinity.Label)),
+            AffinityKey.Stack => affinity.MatchesAny(LabelValuesOf(spec, affinity.Label))
+                || (affinity.IncludesSelf && LabelValuesOf(spec, affinity.Label) is [var stack, ..]
+                    && LabelValuesOf(request.Spec, affinity.Label).Contains(stack)),
+            AffinityKey.Label => affinity.MatchesAny(LabelValuesOf(spec, affinity.Label)),
             AffinityKey.Task => affinity.MatchesAny([spec.Name]),
             AffinityKey.Image => false,
         };
 
-    private static string[] LabelsOf(ServiceSpec spec, string name) =>
+    private static string[] LabelValuesOf(ServiceSpec spec, string name) =>
         (spec.Template.Container.Labels.GetValueOrDefault(name), spec.Labels.GetValueOrDefault(name)) switch
         {
             (null, null) => [],
@@ -182,17 +182,17 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     {
         if (!_nodesByTask.TryGetValue(affinity.Text, out var found))
             found = ([.. state.Tasks.Values
-                .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && IsNamed(affinity, task))
+                .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && MatchesTask(affinity, task))
                 .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>()], 0);
         for (; found.Seen < placed.Count; found.Seen++)
             if (state.SpecOf(placed[found.Seen].Task).Namespace == state.Scope
-                && IsNamed(affinity, placed[found.Seen].Task))
+                && MatchesTask(affinity, placed[found.Seen].Task))
                 found.Nodes.Add(placed[found.Seen].Node);
         _nodesByTask[affinity.Text] = found;
         return found.Nodes;
     }
 
-    private bool IsNamed(Affinity affinity, ServiceTask task)
+    private bool MatchesTask(Affinity affinity, ServiceTask task)
     {
         var slot = state.NameOf(task);
         var container = task.Status.Container?.ContainerId ?? task.Id.Value;

@@ -18,7 +18,7 @@ internal sealed class GroupAffinities
     public GroupAffinities(ImmutableArray<AffinityTerm> terms, AffinityIndex index, bool isImpossible)
     {
         (_terms, _index, _isImpossible) = (terms, index, isImpossible);
-        DefaultUnmetSoftCount = CountDefaultUnmet();
+        UnmetSoftCountWithoutMatch = CountUnmetWithoutMatch();
     }
 
     private GroupAffinities() => _terms = [];
@@ -26,7 +26,7 @@ internal sealed class GroupAffinities
     public static GroupAffinities None { get; } = new();
 
     /// <summary>The number of soft affinities that a node without any match violates.</summary>
-    public int DefaultUnmetSoftCount { get; private set; }
+    public int UnmetSoftCountWithoutMatch { get; private set; }
 
     /// <summary>Only nodes in <see cref="NodesWithOwnRank"/> are eligible.</summary>
     public bool RequiresMatch
@@ -73,12 +73,12 @@ internal sealed class GroupAffinities
         foreach (var term in _terms)
             if (term.MatchesSelf && term.Add(candidate) && AffectsRank(term))
                 changed.AddRange(term.NodesInDomainOf(candidate, _index!));
-        DefaultUnmetSoftCount = CountDefaultUnmet();
+        UnmetSoftCountWithoutMatch = CountUnmetWithoutMatch();
         return changed;
     }
 
     /// <summary>A hard anti-affinity does not affect ranks: the filter excludes the matching nodes.</summary>
     private static bool AffectsRank(AffinityTerm term) => term.Affinity.IsSoft || !term.Affinity.IsNegative;
 
-    private int CountDefaultUnmet() => _terms.Count(term => term.Affinity.IsSoft && !term.IsMetWithoutMatch);
+    private int CountUnmetWithoutMatch() => _terms.Count(term => term.Affinity.IsSoft && !term.IsMetWithoutMatch);
 }

@@ -45,15 +45,15 @@ public sealed class Explainer
                 ? new((double)used.Cpu / LoadVector.Core, used.Memory, used.In, used.Out)
                 : null,
             Nodes = _table.Count,
-            Fitting = ordered.Count,
+            EligibleCount = ordered.Count,
             Tied = CountTied(group, ordered),
-            Best = [.. ordered.Take(Explanation.MaxFitting)
-                .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
-            Refusals = [.. RefusalReason.ByCount(counts)
+            Best = [.. ordered.Take(Explanation.MaxEligibleShown)
+                .Select(node => new EligibleNode(node.Candidate.Node, node.ScoreIn(group)))],
+            Rejections = [.. RefusalReason.ByCount(counts)
                 .Select(count => RefusalsOf(group, count.Key, rejectedBy[count.Key]))],
             Reason = ordered.Count > 0 ? ""
                 : group.Data.Required.IsEmpty ? RefusalReason.Of(group, counts).Text
-                : group.Data.Refusal(group, _table).Text,
+                : group.Data.ExplainRefusal(group, _table).Text,
         };
     }
 
@@ -64,7 +64,7 @@ public sealed class Explainer
         var candidate = _table.Find(node.Key)!;
         if (NodeFilters.All.FirstFailing(group, candidate) is { } filter)
             return RefusalOf(group, filter, candidate);
-        return new FittingNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
+        return new EligibleNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
     }
 
     /// <summary>Whether the task's node would accept it as a new task; null if it has no node.</summary>
@@ -97,16 +97,16 @@ public sealed class Explainer
     {
         if (group.Request.Strategy != SchedulingStrategy.Random)
             return Math.Min(1, ordered.Count);
-        return ordered.TakeWhile(node => node.Rank.Unmet == ordered[0].Rank.Unmet).Count();
+        return ordered.TakeWhile(node => node.Rank.SoftViolations == ordered[0].Rank.SoftViolations).Count();
     }
 
-    private static FilterRefusals RefusalsOf(GroupNodes group, NodeFilter filter, List<Candidate> nodes) => new(
+    private static FilterRejections RefusalsOf(GroupNodes group, NodeFilter filter, List<Candidate> nodes) => new(
         filter.Name, nodes.Count, filter.Explain(group, nodes.Count), RefusalReason.DescribeWakes(filter.Wakes),
-        [.. nodes.Take(Explanation.MaxRefusals).Select(node => RefusalOf(group, filter, node))]);
+        [.. nodes.Take(Explanation.MaxRejectedShown).Select(node => RefusalOf(group, filter, node))]);
 
-    private static RefusingNode RefusalOf(GroupNodes group, NodeFilter filter, Candidate candidate)
+    private static RejectedNode RefusalOf(GroupNodes group, NodeFilter filter, Candidate candidate)
     {
         var detail = filter.Detail(group, candidate);
-        return new RefusingNode(candidate.Node, filter.Name, detail.Problem, detail.Remedy);
+        return new RejectedNode(candidate.Node, filter.Name, detail.Problem, detail.Remedy);
     }
 }

@@ -4,10 +4,10 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 public sealed record Explanation
 {
     /// <summary>Limits <see cref="Best"/>; further nodes are only counted.</summary>
-    public const int MaxFitting = 500;
+    public const int MaxEligibleShown = 500;
 
-    /// <summary>Limits <see cref="FilterRefusals.Shown"/>; further nodes are only counted.</summary>
-    public const int MaxRefusals = 100;
+    /// <summary>Limits <see cref="FilterRejections.Shown"/>; further nodes are only counted.</summary>
+    public const int MaxRejectedShown = 100;
 
     public required SchedulingStrategy Strategy { get; init; }
 
@@ -20,16 +20,16 @@ public sealed record Explanation
     public required int Nodes { get; init; }
 
     /// <summary>The number of eligible nodes: those that pass all scheduler filters.</summary>
-    public required int Fitting { get; init; }
+    public required int EligibleCount { get; init; }
 
     /// <summary>Equally likely top nodes: 1, or with the random strategy all that tie on soft constraints.</summary>
     public required int Tied { get; init; }
 
     /// <summary>The eligible nodes, best first.</summary>
-    public required ImmutableArray<FittingNode> Best { get; init; }
+    public required ImmutableArray<EligibleNode> Best { get; init; }
 
     /// <summary>Sorted by the number of rejected nodes, descending.</summary>
-    public required ImmutableArray<FilterRefusals> Refusals { get; init; }
+    public required ImmutableArray<FilterRejections> Rejections { get; init; }
 
     /// <summary>The status message of a pending task; empty if a node fits.</summary>
     public required string Reason { get; init; }
@@ -38,18 +38,18 @@ public sealed record Explanation
 /// <summary>Whether one node would accept a task.</summary>
 public abstract record NodeVerdict(Node Node);
 
-public sealed record FittingNode(Node Node, NodeScore Score) : NodeVerdict(Node);
+public sealed record EligibleNode(Node Node, NodeScore Score) : NodeVerdict(Node);
 
 /// <param name="Filter">the first filter that rejected the node</param>
 /// <param name="Detail">the requirement and the node's actual value</param>
 /// <param name="Remedy">how to make the node eligible</param>
-public sealed record RefusingNode(Node Node, string Filter, string Detail, string Remedy) : NodeVerdict(Node);
+public sealed record RejectedNode(Node Node, string Filter, string Detail, string Remedy) : NodeVerdict(Node);
 
 /// <summary>The nodes that one scheduler filter rejected.</summary>
 /// <param name="Summary">the text used in a pending task's status</param>
-/// <param name="Wakes">describes the events that trigger a retry</param>
-public sealed record FilterRefusals(
-    string Filter, int Nodes, string Summary, string Wakes, ImmutableArray<RefusingNode> Shown);
+/// <param name="RetryTriggers">describes the events that trigger a retry</param>
+public sealed record FilterRejections(
+    string Filter, int Nodes, string Summary, string RetryTriggers, ImmutableArray<RejectedNode> Shown);
 
 /// <summary>The ranking criteria for eligible nodes, most significant first. Lower is better unless noted.</summary>
 public sealed record NodeScore
@@ -57,10 +57,10 @@ public sealed record NodeScore
     /// <summary>The service's recent failures on the node; 0 below the threshold.</summary>
     public required int Failures { get; init; }
 
-    public required int UnmetSoftCount { get; init; }
+    public required int UnmetSoftConstraints { get; init; }
 
     /// <summary>The service's tasks in the node's topology domain (such as its zone), per spread preference.</summary>
-    public required ImmutableArray<int> TasksInBranches { get; init; }
+    public required ImmutableArray<int> TasksInDomains { get; init; }
 
     /// <summary>The service's tasks on the node; 0 if the strategy ignores them.</summary>
     public required int TasksOfService { get; init; }

@@ -9,17 +9,17 @@ internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, Imm
     public NodeScore ScoreIn(GroupNodes group) => new()
     {
         Failures = Rank.Failures,
-        UnmetSoftCount = Rank.Unmet,
-        TasksInBranches = TasksInBranches,
+        UnmetSoftConstraints = Rank.SoftViolations,
+        TasksInDomains = TasksInBranches,
         TasksOfService = Rank.TasksOfService,
-        ReservedPercent = group.Request.Demand is null ? Math.Abs(Rank.PoolRank.Share) / NodeRank.OnePercent : 0,
+        ReservedPercent = group.Request.Demand is null ? Math.Abs(Rank.CachedRank.Share) / NodeRank.OnePercent : 0,
         Load = group.Request.Demand is null ? null : LoadOf(Candidate.Load!, group.StayingOn(Candidate)),
-        Tasks = Math.Abs(Rank.PoolRank.Tasks),
+        Tasks = Math.Abs(Rank.CachedRank.Tasks),
     };
 
     private LoadScore LoadOf(NodeLoad load, int replicas) => new()
     {
-        Percent = (double)Rank.PoolRank.Share / NodeLoad.OnePercent,
+        Percent = (double)Rank.CachedRank.Share / NodeLoad.OnePercent,
         CpuPercent = 100.0 * load.Used.Cpu / load.Capacity.Cpu,
         MemoryPercent = 100.0 * load.Used.Memory / load.Capacity.Memory,
         NetworkPercent = 100.0 * load.Used.Network / load.Capacity.Network,
@@ -36,8 +36,8 @@ internal static class FittingOrder
     {
         var nodes = fitting.Select(item => new FittingCandidate(item, group.RankOf(item), []));
         return group.Request.Strategy == SchedulingStrategy.Random
-            ? [.. nodes.OrderBy(node => node.Rank.Unmet).ThenBy(node => node.Candidate.Index)]
-            : SortBranch(group, [.. nodes], group.Known, 0);
+            ? [.. nodes.OrderBy(node => node.Rank.SoftViolations).ThenBy(node => node.Candidate.Index)]
+            : SortBranch(group, [.. nodes], group.GroupRanked, 0);
     }
 
     /// <summary>Splits nodes by this level's spread preference (e.g. zones), sorts each branch, and merges.</summary>

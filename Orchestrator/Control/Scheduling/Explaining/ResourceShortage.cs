@@ -8,7 +8,7 @@ internal static class ResourceShortage
     public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)
     {
         Dimension[] lacking = [.. Dimensions(request, candidate)
-            .Where(item => !NodeFilters.Fits(item.Requested, item.Used, item.Capacity))];
+            .Where(item => !NodeFilters.HasRoomFor(item.Requested, item.Used, item.Capacity))];
         return new(string.Join("; ", lacking.Select(Describe)), Remedy(lacking));
     }
 

@@ -21,16 +21,16 @@ internal sealed class NodeLoads(CandidateTable table)
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
     private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
-    private (double Cpu, double Memory, long Network)? _background; // median usage outside tasks; null if outdated
+    private (double Cpu, double Memory, long Network)? _medianBackground; // median usage outside tasks; null if outdated
     private LoadVector _minCapacity;
 
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>
     public bool IsActive { get; private set; }
 
     /// <summary>Indexes of nodes whose load changed between runs. Only usage-based strategies read it.</summary>
-    public List<int> Changes { get; } = [];
+    public List<int> ChangedNodes { get; } = [];
 
-    /// <summary>Incremented when <see cref="Changes"/> is cleared: any load may have changed.</summary>
+    /// <summary>Incremented when <see cref="ChangedNodes"/> is cleared: any load may have changed.</summary>
     public int Epoch { get; private set; }
 
     public void BeginRun(StateSnapshot state, UsageSnapshot? usage) =>
@@ -46,14 +46,14 @@ internal sealed class NodeLoads(CandidateTable table)
         for (var at = 0; at < placed.Count; at++)
         {
             var (task, node) = placed[at];
-            table[node].Load!.Used += ExpectedOf(task);
-            Changes.Add(node);
+            table[node].Load!.Used += ExpectedUsageOf(task);
+            ChangedNodes.Add(node);
         }
     }
 
     public TaskDemand DemandOf(SchedulingRequest request) => _demands.Of(request);
 
-    public LoadVector ExpectedOf(ServiceTask task) =>
+    public LoadVector ExpectedUsageOf(ServiceTask task) =>
         _demands.Measured(task.ServiceId) ?? _demands.Assumed(_state.SpecOf(task).Template);
 
     /// <summary>Null if the task is not in its node's latest report.</summary>
@@ -66,17 +66,17 @@ internal sealed class NodeLoads(CandidateTable table)
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
         var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _lastUsage), weights != _weights);
-        if (hasNewWeights || Changes.Count > 4 * table.Count) // all scores change, or the list has grown too long
+        if (hasNewWeights || ChangedNodes.Count > 4 * table.Count) // all scores change, or the list has grown too long
         {
-            Changes.Clear();
+            ChangedNodes.Clear();
             Epoch++;
         }
-        var changed = UpdateNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
+        var changed = UpdateReadings(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
         var (hasNewDemands, hasNewContainers) = (UpdateDemands(hasNewNodes), UpdateStandalones());
         (_lastUsage, _weights) = (_usage, weights);
         var hasNewBackground = isNewSnapshot || hasNewNodes;
         if (hasNewBackground)
-            _background = null;
+            _medianBackground = null;
         foreach (var node in table.All)
         {
             var load = node.Load!;
@@ -84,7 +84,7 @@ internal sealed class NodeLoads(CandidateTable table)
             if (hasNewDemands || hasNewContainers || changed[node.Index] || needsNewBackground)
                 load.Baseline = Predict(node);
             if (load.Used != load.Baseline)
-                Changes.Add(node.Index);
+                ChangedNodes.Add(node.Index);
             load.Used = load.Baseline; // the previous run's placements now count only if they were committed
         }
     }
@@ -113,21 +113,21 @@ internal sealed class NodeLoads(CandidateTable table)
     }
 
     /// <returns>by node index, whether the node's sample or tasks (its reading) have changed</returns>
-    private bool[] UpdateNodes(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
+    private bool[] UpdateReadings(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
     {
         var changed = new bool[table.Count];
         hasNewNodes = false;
         // A merge join: the table and the tasks by node are both sorted by node ID.
-        using var byNode = _state.ByNode.GetEnumerator();
-        var hasEntry = byNode.MoveNext();
+        using var tasksByNode = _state.ByNode.GetEnumerator();
+        var hasEntry = tasksByNode.MoveNext();
         foreach (var node in table.All)
         {
             var order = 1;
-            while (hasEntry && (order = string.CompareOrdinal(byNode.Current.Key, node.Node.Key)) < 0)
-                hasEntry = byNode.MoveNext();
-            var tasks = order == 0 ? byNode.Current.Value : SortedMap<ServiceTask>.Empty;
+            while (hasEntry && (order = string.CompareOrdinal(tasksByNode.Current.Key, node.Node.Key)) < 0)
+                hasEntry = tasksByNode.MoveNext();
+            var tasks = order == 0 ? tasksByNode.Current.Value : SortedMap<ServiceTask>.Empty;
             if (order == 0)
-                hasEntry = byNode.MoveNext();
+                hasEntry = tasksByNode.MoveNext();
             var isNew = node.Load is null || hasNewWeights;
             var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
             var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Reading.Sample;
@@ -155,7 +155,7 @@ internal sealed class NodeLoads(CandidateTable table)
     /// <summary>Estimates the usage outside tasks on a node without samples: the median of the other nodes.</summary>
     private LoadVector BackgroundOf(LoadVector capacity)
     {
-        var (cpu, memory, network) = _background ??= MedianBackground();
+        var (cpu, memory, network) = _medianBackground ??= MedianBackground();
         return new((long)(cpu * capacity.Cpu), (long)(memory * capacity.Memory), network, network);
     }
 

@@ -21,10 +21,10 @@ internal sealed class NodeReading
 
     private SortedMap<ServiceTask>? _tasks;
     private NodeSample? _lastInput;
-    private int _warmTasks;
+    private int _warmTaskCount;
 
     /// <summary>In ticks: a task that started no later than this is warm.</summary>
-    private long _warmSince = long.MinValue;
+    private long _warmCutoff = long.MinValue;
     private LoadVector _hostUsage;
     private LoadVector? _background;
 
@@ -53,15 +53,15 @@ internal sealed class NodeReading
         var isNewSample = !ReferenceEquals(sample, _lastInput);
         if (!isNewSample && ReferenceEquals(tasks, _tasks))
             return false;
-        var oldWarmSince = _warmSince;
+        var oldWarmCutoff = _warmCutoff;
         if (isNewSample)
         {
             (_lastInput, _background) = (sample, null);
             Sample = sample?.Predicted is null ? null : sample;
-            _warmSince = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
+            _warmCutoff = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
         }
         // Warm tasks stay warm unless the new sample is older or missing.
-        var isIncremental = _tasks is not null && _warmSince >= oldWarmSince
+        var isIncremental = _tasks is not null && _warmCutoff >= oldWarmCutoff
             && (ReferenceEquals(_tasks, tasks) || TryUpdateNewTasks(_tasks, tasks, isNewSample));
         _tasks = tasks;
         if (isIncremental && !isNewSample)
@@ -87,10 +87,10 @@ internal sealed class NodeReading
                 (entry.Demands, entry.IsMeasured) = (demands, measured is not null);
                 entry.Expected = measured ?? demands.Assumed(entry.Template ??= state.SpecOf(entry.Task).Template);
             }
-            var missing = entry.Expected - entry.Sampled;
-            used += missing;
+            var stillToAdd = entry.Expected - entry.Sampled;
+            used += stillToAdd;
             if (!entry.IsMeasured)
-                estimated += missing;
+                estimated += stillToAdd;
         }
         Estimated = Sample is null ? default : estimated;
         return used;
@@ -100,7 +100,7 @@ internal sealed class NodeReading
     private static long StartOf(ServiceTask task) =>
         task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
 
-    private bool IsWarm(ServiceTask task) => StartOf(task) <= _warmSince;
+    private bool IsWarm(ServiceTask task) => StartOf(task) <= _warmCutoff;
 
     private void RemoveWarmTasks()
     {
@@ -108,13 +108,13 @@ internal sealed class NodeReading
         var kept = 0;
         for (var at = 0; at < newTasks.Length; at++)
         {
-            if (newTasks[at].Start <= _warmSince)
+            if (newTasks[at].Start <= _warmCutoff)
                 continue;
             if (kept != at)
                 newTasks[kept] = newTasks[at];
             kept++;
         }
-        _warmTasks += newTasks.Length - kept;
+        _warmTaskCount += newTasks.Length - kept;
         CollectionsMarshal.SetCount(_newTasks, kept);
     }
 
@@ -139,10 +139,10 @@ internal sealed class NodeReading
     private void Scan(SortedMap<ServiceTask> tasks)
     {
         _newTasks.Clear();
-        _warmTasks = 0;
+        _warmTaskCount = 0;
         foreach (var (id, task) in tasks)
             if (IsWarm(task))
-                _warmTasks++;
+                _warmTaskCount++;
             else if (task.Status.State.HoldsResources())
                 _newTasks.Add(new NewTask(id, task));
     }
@@ -155,7 +155,7 @@ internal sealed class NodeReading
             return;
         }
         var (report, sampledNew, ended) = (Sample.Report, MatchNewTasksToSample(), default(LoadVector));
-        if (report.Tasks.Length > _warmTasks + sampledNew) // further entries may be of tasks that have ended
+        if (report.Tasks.Length > _warmTaskCount + sampledNew) // further entries may be of tasks that have ended
             foreach (var entry in report.Tasks)
                 if (tasks.GetValueOrDefault(entry.TaskId.Value)?.Status.State.HoldsResources() != true)
                     ended += LoadVector.Of(entry.Rates);

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling.Loads;
 internal sealed record TaskDemand(LoadVector Expected, LoadVector Size, bool IsMeasured)
 {
     /// <summary>A cache key for <see cref="Size"/>: its four exponents, one byte each.</summary>
-    public int Class => (Bits(Size.Cpu) << 24) | (Bits(Size.Memory) << 16) | (Bits(Size.In) << 8) | Bits(Size.Out);
+    public int SizeKey => (Bits(Size.Cpu) << 24) | (Bits(Size.Memory) << 16) | (Bits(Size.In) << 8) | Bits(Size.Out);
 
     private static int Bits(long value) => 64 - BitOperations.LeadingZeroCount((ulong)value);
 }
@@ -27,7 +27,7 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
 
     private static readonly LoadVector Default = new(LoadVector.Core / 10, 128 * MiB, 0, 0);
 
-    private LoadVector? _unknown;
+    private LoadVector? _unmeasured;
 
     public LoadVector? Measured(ServiceId service) =>
         typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
@@ -45,11 +45,11 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
 
     public LoadVector Assumed(NodeResources? reserved)
     {
-        var unknown = _unknown ??= EstimateUnmeasured();
-        return unknown with
+        var unmeasured = _unmeasured ??= EstimateUnmeasured();
+        return unmeasured with
         {
-            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : unknown.Cpu,
-            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : unknown.Memory,
+            Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : unmeasured.Cpu,
+            Memory = reserved is { MemoryBytes: > 0 } ? reserved.MemoryBytes : unmeasured.Memory,
         };
     }
 

@@ -21,7 +21,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     }
 
     /// <summary>Why no node with the required volumes accepts the task, the fix, and the events to retry on.</summary>
-    public RefusalReason Refusal(GroupNodes group, CandidateTable table)
+    public RefusalReason ExplainRefusal(GroupNodes group, CandidateTable table)
     {
         var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
         if (volume.AllowsNoNode)
@@ -33,7 +33,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         var candidate = table.Find(id.Value);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
-                + $"reset --node {rejoined} {volume.Arguments}", WakeEvents.All);
+                + $"reset --node {rejoined} {volume.CliArguments}", WakeEvents.All);
         if (candidate is null)
             return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", WakeEvents.All);
         return RefusalByFilter(volume, group, candidate);
@@ -62,13 +62,13 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     private static string ColocationAdvice(VolumeLocation first, VolumeLocation other, NodeId node)
     {
         if (first.IsLost)
-            return VolumeAdvice.Lost(first.Arguments);
+            return VolumeAdvice.Lost(first.CliArguments);
         if (other.IsLost)
-            return VolumeAdvice.Lost(other.Arguments);
+            return VolumeAdvice.Lost(other.CliArguments);
         const string move = "bring them to one node with swarmnet volume move";
         return other.Path is { } path
-            ? $"{path.Advice(node)}; or {move} {first.Arguments} {path.Hostname}"
-            : $"{move} {other.Arguments} {first.Nodes.First(item => item.Id == node).Hostname}";
+            ? $"{path.Advice(node)}; or {move} {first.CliArguments} {path.Hostname}"
+            : $"{move} {other.CliArguments} {first.Nodes.First(item => item.Id == node).Hostname}";
     }
 }
 
@@ -81,7 +81,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     public bool IsAmbiguous { get; init; }
 
     /// <summary>Describes the backup, restore or move that has locked the volume; null if there is none.</summary>
-    public string? Hold { get; init; }
+    public string? LockReason { get; init; }
 
     /// <summary>None of the volume's nodes responds.</summary>
     public bool IsLost { get; init; }
@@ -90,15 +90,15 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     public PathLocation? Path { get; init; }
 
     public string RelocationAdvice => Path?.Advice() ?? (IsLost && Nodes is [var lost, ..]
-        ? VolumeAdvice.NodeLost(lost.Hostname, Arguments)
-        : VolumeAdvice.Movable(Arguments));
+        ? VolumeAdvice.NodeLost(lost.Hostname, CliArguments)
+        : VolumeAdvice.Movable(CliArguments));
 
-    public bool AllowsNoNode => IsAmbiguous || Hold is not null;
+    public bool AllowsNoNode => IsAmbiguous || LockReason is not null;
 
-    public string Arguments => EngineNames.Arguments(Name);
+    public string CliArguments => EngineNames.Arguments(Name);
 
-    public RefusalDetail Detail => new(Hold ?? ToString(), Hold is not null ? "the task starts afterwards"
-        : IsAmbiguous ? $"choose the copy that has the data with swarmnet volume reset --node NODE {Arguments}"
+    public RefusalDetail Detail => new(LockReason ?? ToString(), LockReason is not null ? "the task starts afterwards"
+        : IsAmbiguous ? $"choose the copy that has the data with swarmnet volume reset --node NODE {CliArguments}"
         : $"keep the data by making that node available; or {RelocationAdvice}");
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);

@@ -104,13 +104,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         ServiceTask task, ServiceSpec spec, List<NodeId> own, List<NodeId> fallback)
     {
         if (own.Count == 0)
-            AddFallbackNodes(own, task, spec);
+            AddPinnedOrLastNode(own, task, spec);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return [.. own.Count > 0 ? own : fallback];
     }
 
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
-    private void AddFallbackNodes(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
+    private void AddPinnedOrLastNode(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
         preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin // picks the first node
             ? [pin.NodeId]
@@ -140,7 +140,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
                 return Blocked(mount.Name, reason);
         return null;
 
-        static DataLocation Blocked(string volume, string? why) => new([new(volume, []) { Hold = why }], []);
+        static DataLocation Blocked(string volume, string? why) => new([new(volume, []) { LockReason = why }], []);
     }
 
     private Volume? HeldCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)

@@ -19,11 +19,11 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly NodeOccupants _occupants = new(state);
     private readonly List<Preempted> _preempted = [];
     private readonly HashSet<(Candidate Candidate, ServiceId Service)> _protected = [];
-    private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
-    private int _claims;
+    private readonly Dictionary<ServiceId, List<Candidate>> _claimedNodes = [];
+    private int _claimCount;
 
     /// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API.</summary>
-    private AvailabilityGate Gate => field ??= new(state, now);
+    private AvailabilityGate DisruptionCheck => field ??= new(state, now);
 
     public IReadOnlyList<Preempted> Planned => _preempted;
 
@@ -33,21 +33,21 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     public DateTimeOffset? Deadline { get; private set; }
 
     /// <summary>Finds capacity for a group's unplaceable tasks, and reserves it against later groups.</summary>
-    /// <param name="refused">why the first task does not fit</param>
+    /// <param name="pendingReason">why the first task does not fit</param>
     /// <returns>the pending reason for each task</returns>
-    public IEnumerable<string> Preempt(Preemptor preemptor, ServiceTask[] tasks, string refused)
+    public IEnumerable<string> Preempt(Preemptor preemptor, ServiceTask[] tasks, string pendingReason)
     {
-        List<EvictionPlan> plans = _claims >= MaxClaims ? [] : [.. PlansFor(preemptor)];
+        List<EvictionPlan> plans = _claimCount >= MaxClaims ? [] : [.. PlansFor(preemptor)];
         foreach (var task in tasks)
         {
-            if (_claims >= MaxClaims || BestOf(plans, task) is not { } best)
+            if (_claimCount >= MaxClaims || BestOf(plans, task) is not { } best)
             {
-                yield return refused;
+                yield return pendingReason;
                 continue;
             }
             Apply(preemptor, best, task,
                 $"preempted by {preemptor.Group.Request.Spec.Name}.{task.Slot} (priority {preemptor.Priority.Level})");
-            _claims++;
+            _claimCount++;
             // The claim changes this node's plan, and may rule out other nodes for the group's next task.
             plans.RemoveAll(plan => plan == best || !preemptor.Group.MeetsAffinities(plan.Candidate)
                 || !preemptor.Group.MeetsDependencies(plan.Candidate));
@@ -92,27 +92,27 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         _occupants.Of(candidate.Node).Any(occupant => occupant.Task.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
-    public EvictionPlan? WithoutVictims(GroupNodes group, Candidate candidate)
+    public EvictionPlan? PlanWithoutVictims(GroupNodes group, Candidate candidate)
     {
-        var usage = UsageWithout(candidate, static _ => true);
+        var usage = UsageWithoutStopping(candidate, static _ => true);
         return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
     }
 
     /// <summary>The node's usage without its stopping tasks. With queues, a preemption entitles its task to the
     /// capacity, so it must not count on capacity that another queue frees for its own restarts and updates.</summary>
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
-        UsageWithout(candidate, leaving => !preemptor.AreQueuesEnabled
+        UsageWithoutStopping(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
             || leaving.Task.Eviction?.Preemptor is not null);
 
-    private NodeUsage UsageWithout(Candidate candidate, Func<Occupant, bool> counts) => _occupants.Of(candidate.Node)
-        .Where(occupant => occupant.StopsSoon(state, now) && counts(occupant))
+    private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) => _occupants.Of(candidate.Node)
+        .Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
         .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
 
     /// <summary>The victims on one node, if possible within the disruption budgets; null if none make room.</summary>
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
     {
-        if (WithoutVictims(preemptor.Group, candidate) is { } free)
+        if (PlanWithoutVictims(preemptor.Group, candidate) is { } free)
             return free;
         Occupant[] preemptible =
             [.. _occupants.Of(candidate.Node).Where(occupant => MayPreempt(preemptor, occupant, candidate))];
@@ -138,12 +138,12 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             || occupant.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
         return !preemptor.Needed.Contains(occupant.Task.ServiceId)
-            && Gate.ReasonToWait([occupant.Task], StopCause.Preemption) is null
+            && DisruptionCheck.ReasonToWait([occupant.Task], StopCause.Preemption) is null
             && !_protected.Contains((candidate, occupant.Task.ServiceId));
     }
 
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
-        Gate.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
+        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
 
     /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
     public static bool FitsWith(NodeUsage usage, GroupNodes group, Candidate candidate)
@@ -163,7 +163,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (!plan.Victims.IsEmpty)
         {
             ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Task)];
-            if (StopPermit.Request(Gate, victims, StopCause.Preemption, out _) is not { } permit)
+            if (StopPermit.Request(DisruptionCheck, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
             _preempted.Add(
                 new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
@@ -190,14 +190,14 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     {
         preemptor.Group.Claim(candidate, left);
         table.Journal.Add(candidate.Index);
-        if (preemptor.AreQueuesEnabled && !_claimed.TryAdd(preemptor.Group.Request.Service, [candidate]))
-            _claimed[preemptor.Group.Request.Service].Add(candidate);
+        if (preemptor.AreQueuesEnabled && !_claimedNodes.TryAdd(preemptor.Group.Request.Service, [candidate]))
+            _claimedNodes[preemptor.Group.Request.Service].Add(candidate);
     }
 
     /// <summary>Queues schedule a group in batches, and each batch must respect the claims of earlier ones.</summary>
     public void AddClaimsTo(GroupNodes group)
     {
-        if (_claimed.TryGetValue(group.Request.Service, out var nodes))
+        if (_claimedNodes.TryGetValue(group.Request.Service, out var nodes))
             nodes.ForEach(group.AddClaim);
     }
 

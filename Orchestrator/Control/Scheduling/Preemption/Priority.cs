@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <param name="Level">higher comes first</param>
-/// <param name="MayEvict">its tasks may preempt tasks of strictly lower levels</param>
-public readonly record struct Priority(int Level, bool MayEvict)
+/// <param name="MayPreempt">its tasks may preempt tasks of strictly lower levels</param>
+public readonly record struct Priority(int Level, bool MayPreempt)
 {
     /// <summary>Reads the service's current labels, so that a priority change replaces no tasks.</summary>
     public static Priority Of(StateSnapshot state, ServiceTask task) =>

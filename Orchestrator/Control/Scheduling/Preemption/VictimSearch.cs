@@ -17,20 +17,20 @@ internal static class VictimSearch
     {
         if (!fits(occupants.Aggregate(usage, (left, occupant) => occupant.SubtractFrom(left))))
             return null;
-        var enough = LargestFirst(occupants, usage, fits);
+        var greedyVictims = LargestFirst(occupants, usage, fits);
         var tries = MaxTries;
-        for (var count = 1; count <= enough.Length; count++)
+        for (var count = 1; count <= greedyVictims.Length; count++)
         {
             if (Combinations(occupants.Count, count) > tries)
                 break;
-            if (First(occupants, 0, count, usage, fits, ref tries) is { } fewest)
+            if (FirstSufficientSet(occupants, 0, count, usage, fits, ref tries) is { } fewest)
                 return [.. fewest];
         }
-        return enough;
+        return greedyVictims;
     }
 
     /// <summary>The first sufficient set of this size, in list order.</summary>
-    private static List<Occupant>? First(IReadOnlyList<Occupant> occupants, int from, int count, NodeUsage usage,
+    private static List<Occupant>? FirstSufficientSet(IReadOnlyList<Occupant> occupants, int from, int count, NodeUsage usage,
         Func<NodeUsage, bool> fits, ref int tries)
     {
         for (var at = from; at + count <= occupants.Count; at++)
@@ -42,7 +42,7 @@ internal static class VictimSearch
                 if (fits(left))
                     return [occupants[at]];
             }
-            else if (First(occupants, at + 1, count - 1, left, fits, ref tries) is { } rest)
+            else if (FirstSufficientSet(occupants, at + 1, count - 1, left, fits, ref tries) is { } rest)
                 return [occupants[at], .. rest];
         }
         return null;

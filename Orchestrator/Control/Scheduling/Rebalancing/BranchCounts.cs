@@ -11,7 +11,7 @@ internal sealed class BranchCounts
         _pool = pool;
         if (group.Request.SpreadKeys.IsEmpty)
             return;
-        foreach (var candidate in group.Known)
+        foreach (var candidate in group.GroupRanked)
             foreach (var branch in Path(candidate))
                 _tasks[branch] = _tasks.GetValueOrDefault(branch) + group.StayingOn(candidate);
     }
@@ -24,5 +24,5 @@ internal sealed class BranchCounts
     public int FirstDifferentLevel(Candidate first, Candidate other) =>
         Path(first).Zip(Path(other)).TakeWhile(pair => pair.First == pair.Second).Count();
 
-    private IEnumerable<PlacementBranch> Path(Candidate candidate) => _pool.PathTo(candidate).Skip(1);
+    private IEnumerable<PlacementBranch> Path(Candidate candidate) => _pool.BranchesFromRootTo(candidate).Skip(1);
 }

@@ -13,7 +13,7 @@ internal sealed class HotNodeRelief(
     private const int MaxTasksPerNode = 8;
     private const int MaxFailedNodes = 32;
 
-    private readonly HashSet<Candidate> _exhausted = [];
+    private readonly HashSet<Candidate> _nodesWithoutMove = [];
     private int _failedNodes;
 
     /// <summary>Counts planned and running moves. Uses the low estimate of the load, to ignore spikes.</summary>
@@ -29,13 +29,13 @@ internal sealed class HotNodeRelief(
         {
             if (_failedNodes >= MaxFailedNodes)
                 break;
-            if (_exhausted.Contains(node) || scope.LoadSources?.Contains(node.Node.Id) == false)
+            if (_nodesWithoutMove.Contains(node) || scope.LoadSources?.Contains(node.Node.Id) == false)
                 continue;
             var tasks = LargestFirst(node, score);
             foreach (var task in tasks)
                 if (run.MoveOffOverloaded(services[task.ServiceId], task, node) is { } move)
                     return move;
-            _exhausted.Add(node);
+            _nodesWithoutMove.Add(node);
             _failedNodes += tasks.Length > 0 ? 1 : 0;
         }
         return null;
@@ -44,17 +44,17 @@ internal sealed class HotNodeRelief(
     private ServiceTask[] LargestFirst(Candidate node, long score)
     {
         var (load, tasks) = (node.Load!, state.TasksOn(node.Node.Id));
-        var found = new List<(ServiceTask Task, long After)>();
+        var found = new List<(ServiceTask Task, long ScoreAfter)>();
         foreach (var sample in load.Reading.Sample!.Report.Tasks)
         {
             if (tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task || !IsMovable(task))
                 continue;
-            var after = load.LowScoreWithout(LoadVector.Of(sample.Rates));
-            if (LoadMove.JustifiesRestart(score, after, node.Usage.Tasks))
-                found.Add((task, after));
+            var scoreAfter = load.LowScoreWithout(LoadVector.Of(sample.Rates));
+            if (LoadMove.JustifiesRestart(score, scoreAfter, node.Usage.Tasks))
+                found.Add((task, scoreAfter));
         }
         // The largest tasks may fit on no other node, so the candidates are sampled evenly across all sizes.
-        ServiceTask[] sorted = [.. found.OrderBy(move => move.After)
+        ServiceTask[] sorted = [.. found.OrderBy(move => move.ScoreAfter)
             .ThenBy(move => move.Task.Key, StringComparer.Ordinal).Select(move => move.Task)];
         var step = (sorted.Length + MaxTasksPerNode - 1) / MaxTasksPerNode;
         return [.. sorted.Where((_, at) => at % step == 0)];

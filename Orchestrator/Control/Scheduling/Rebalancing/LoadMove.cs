@@ -39,7 +39,7 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     {
         var (onSource, onTarget) = (group.StayingOn(source), group.StayingOn(target));
         var isTargetLessLoaded = onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
-            && group.RankOf(source).PoolRank.Share - group.RankOf(target).PoolRank.Share >= Margin;
+            && group.RankOf(source).CachedRank.Share - group.RankOf(target).CachedRank.Share >= Margin;
         return isTargetLessLoaded
             && target.Load!.HighScoreWith(Added) < Math.Max(HighLoad, source.Load!.LowScoreWith(Freed))
             ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"

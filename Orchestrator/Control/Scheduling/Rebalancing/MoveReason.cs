@@ -23,7 +23,7 @@ internal static class MoveReason
         Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
-        if (to.Failures > 0 || to.Unmet > from.Unmet) // the service keeps failing there, or breaks more soft rules
+        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations) // the service keeps failing there, or breaks more soft rules
             return null;
         var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
         if (softGain != 0)
@@ -35,13 +35,13 @@ internal static class MoveReason
                 return null;
             if (atSource[level] > atTarget[level])
                 return $"{atSource[level] + 1} of its tasks in {group.Request.SpreadKeys[level].Key} "
-                    + $"{BranchName(group, source, level)}, {atTarget[level]} in {BranchName(group, target, level)}";
+                    + $"{LabelValue(group, source, level)}, {atTarget[level]} in {LabelValue(group, target, level)}";
         }
         if (byLoad is not null)
             return byLoad();
         if (from.TasksOfService != to.TasksOfService)
             return from.TasksOfService < to.TasksOfService ? null
-                : $"{from.TasksOfService + 1} of its tasks on {Name(source)}, {to.TasksOfService} on {Name(target)}";
+                : $"{from.TasksOfService + 1} of its tasks on {Hostname(source)}, {to.TasksOfService} on {Hostname(target)}";
         return isShared ? null : ByReservations(group.Request, source, target);
     }
 
@@ -49,22 +49,22 @@ internal static class MoveReason
     {
         if (request is { NanoCpus: 0, MemoryBytes: 0 })
             return source.Usage.Tasks <= target.Usage.Tasks ? null
-                : $"{source.Usage.Tasks + 1} tasks of all services on {Name(source)}, {target.Usage.Tasks} on "
-                    + Name(target);
+                : $"{source.Usage.Tasks + 1} tasks of all services on {Hostname(source)}, {target.Usage.Tasks} on "
+                    + Hostname(target);
         var (cpu, targetCpu) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
         var (memory, targetMemory) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
         if ((request.NanoCpus > 0 && cpu - targetCpu <= MinShareGain)
             || (request.MemoryBytes > 0 && memory - targetMemory <= MinShareGain))
             return null;
         return request.NanoCpus > 0
-            ? $"{cpu / NodeRank.OnePercent:0}% of {Name(source)}'s CPUs are reserved; after the move, "
-                + $"{targetCpu / NodeRank.OnePercent:0}% of {Name(target)}'s"
-            : $"{memory / NodeRank.OnePercent:0}% of {Name(source)}'s memory is reserved; after the move, "
-                + $"{targetMemory / NodeRank.OnePercent:0}% of {Name(target)}'s";
+            ? $"{cpu / NodeRank.OnePercent:0}% of {Hostname(source)}'s CPUs are reserved; after the move, "
+                + $"{targetCpu / NodeRank.OnePercent:0}% of {Hostname(target)}'s"
+            : $"{memory / NodeRank.OnePercent:0}% of {Hostname(source)}'s memory is reserved; after the move, "
+                + $"{targetMemory / NodeRank.OnePercent:0}% of {Hostname(target)}'s";
     }
 
-    private static string BranchName(GroupNodes group, Candidate candidate, int level) =>
+    private static string LabelValue(GroupNodes group, Candidate candidate, int level) =>
         group.Request.SpreadKeys[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
 
-    private static string Name(Candidate candidate) => candidate.Node.Description.Hostname;
+    private static string Hostname(Candidate candidate) => candidate.Node.Description.Hostname;
 }

@@ -48,7 +48,7 @@ public sealed class RebalancingController : IController
         _hasOptedIn = services.Length > 0;
         if (!_hasOptedIn)
             return new([], null);
-        if (LastChange(state, now) is { } last && last + StableTime > now)
+        if (LastNodeChange(state, now) is { } last && last + StableTime > now)
             return new([], last + StableTime);
         return PlanMoves(context, services, overloadedSince);
     }
@@ -94,7 +94,7 @@ public sealed class RebalancingController : IController
         .Where(until => until > now).Min();
 
     /// <summary>Ignores future timestamps, which result from a clock that was set back.</summary>
-    private static DateTimeOffset? LastChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
+    private static DateTimeOffset? LastNodeChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
         .Select(node => (DateTimeOffset?)node.Status.Since).Where(since => since <= now).Max();
 
     private bool IsRelevant(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch

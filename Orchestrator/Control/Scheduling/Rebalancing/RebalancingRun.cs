@@ -52,12 +52,12 @@ internal sealed class RebalancingRun
                 continue;
             var load = LoadOf([task]);
             source.Load!.Baseline -= load.Freed;
-            Refresh(source);
+            ResetNode(source);
             if (task is { Desired: <= TaskState.Complete, Eviction.IsGraceful: true }
                 && LikelyTarget(task, source) is { } target)
             {
                 target.Load!.Baseline += load.Added;
-                Refresh(target);
+                ResetNode(target);
             }
         }
     }
@@ -82,7 +82,7 @@ internal sealed class RebalancingRun
             .GroupBy(task => task.NodeId!.Value.Value, StringComparer.Ordinal)
             .ToDictionary(node => node.Key, node => node.OrderByDescending(task => task.Meta.CreatedAt)
                 .ThenBy(task => task.Key, StringComparer.Ordinal).First(), StringComparer.Ordinal);
-        foreach (var source in FullestFirst(tasks.Keys, ReadGroup(request)).Take(MaxSources))
+        foreach (var source in FullestFirst(tasks.Keys, SchedulerViewOf(request)).Take(MaxSources))
             if (FindMove(request, tasks[source.Node.Key], source, isOverloaded: false) is { } found
                 && StateAfter(tasks[source.Node.Key], found) is { } state)
                 return ApplyMove(service, tasks[source.Node.Key], found, state);
@@ -101,7 +101,7 @@ internal sealed class RebalancingRun
         if (_state.Service(moving.ServiceId) is not { } service || _state.TasksOf(service.Id).Values.Any(task =>
             task.Restart?.Replaces == moving.Id && task.NodeId is not null && task.Status.State.HoldsResources()))
             return null;
-        return PlaceReplacement(ReadGroup(SchedulingRequest.Of(service, _state), source), source);
+        return PlaceReplacement(SchedulerViewOf(SchedulingRequest.Of(service, _state), source), source);
     }
 
     /// <summary>Both tasks overlap for a while, so the replacement cannot reuse cluster-wide resources.</summary>
@@ -116,7 +116,7 @@ internal sealed class RebalancingRun
         var (freed, added) = (default(LoadVector), default(LoadVector));
         foreach (var task in tasks)
         {
-            var expected = _table.Loads.ExpectedOf(task);
+            var expected = _table.Loads.ExpectedUsageOf(task);
             var sampled = _table.Loads.SampleOf(task) ?? expected;
             (freed, added) = (freed + sampled, added + sampled.AtLeast(expected));
         }
@@ -126,15 +126,15 @@ internal sealed class RebalancingRun
     /// <summary>By the service's tasks in each topology domain (such as a zone), then on the node, then rank.</summary>
     private Candidate[] FullestFirst(IEnumerable<string> nodes, GroupNodes group)
     {
-        var branches = new BranchCounts(group, _pools.For(group));
+        var domainCounts = new BranchCounts(group, _pools.For(group));
         var sorted = nodes.Select(_table.Find).OfType<Candidate>().OrderBy(_ => 0);
         for (var level = 0; level < group.Request.SpreadKeys.Length; level++)
         {
             var depth = level;
-            sorted = sorted.ThenByDescending(node => branches.Of(node)[depth]);
+            sorted = sorted.ThenByDescending(node => domainCounts.Of(node)[depth]);
         }
         return sorted.ThenByDescending(group.StayingOn)
-            .ThenByDescending(node => NodeRank.Of(group.Request, node) with { Unmet = 0, TieBreaker = 0 })
+            .ThenByDescending(node => NodeRank.Of(group.Request, node) with { SoftViolations = 0, TieBreaker = 0 })
             .ThenBy(node => node.Index).ToArray();
     }
 
@@ -142,12 +142,12 @@ internal sealed class RebalancingRun
     private FoundMove? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool isOverloaded)
     {
         var load = TakeOffNode(request, task, source);
-        var group = ReadGroup(request, source);
+        var group = SchedulerViewOf(request, source);
         var target = PlaceReplacement(group, source);
         var move = target is null || target == source
             ? null
             : MoveIfBetter(request, task, source, target, group.LastGrant, load, isOverloaded);
-        Refresh(source);
+        ResetNode(source);
         // A nominated node is reserved for a pending task, so the replacement might return to its source.
         return move is null || _nominated.Contains(move.Target.Node.Id) ? null : move;
     }
@@ -156,13 +156,13 @@ internal sealed class RebalancingRun
         SchedulingRequest request, ServiceTask task, Candidate source, Candidate target, TaskGrant? grant,
         LoadMove load, bool isOverloaded)
     {
-        Refresh(target); // undoes the trial placement, so that both nodes are compared without the task
-        var (group, dependsOnLoad) = (ReadGroup(request, source), false);
+        ResetNode(target); // undoes the trial placement, so that both nodes are compared without the task
+        var (group, dependsOnLoad) = (SchedulerViewOf(request, source), false);
         var reason = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
-            isShared: _state.SharersOf(task.Id).Count > 0, byLoad: request.Demand is null ? null : ByLoad);
+            isShared: _state.SharersOf(task.Id).Count > 0, byLoad: request.Demand is null ? null : LoadReason);
         return reason is null ? null : new FoundMove(target, grant, reason, load, dependsOnLoad);
 
-        string? ByLoad()
+        string? LoadReason()
         {
             dependsOnLoad = true;
             if (_scope.LoadSources?.Contains(source.Node.Id) == false)
@@ -236,15 +236,15 @@ internal sealed class RebalancingRun
             found.Target.Load!.Baseline += found.Load.Added;
         }
         foreach (var candidate in changed.Prepend(source).Append(found.Target).ToArray())
-            Refresh(candidate);
-        return new TaskMove(service, task, source.Node, found.Target.Node, found.Why)
+            ResetNode(candidate);
+        return new TaskMove(service, task, source.Node, found.Target.Node, found.Reason)
         {
             DependsOnLoad = found.DependsOnLoad,
         };
     }
 
     /// <summary>The scheduler's view of all nodes for this service, in the simulated state.</summary>
-    private GroupNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
+    private GroupNodes SchedulerViewOf(SchedulingRequest request, Candidate? leaving = null)
     {
         var group = new GroupNodes(request, _table, _colocation, _networks).LoadFromState(_state, _now);
         if (leaving is not null)
@@ -253,7 +253,7 @@ internal sealed class RebalancingRun
     }
 
     /// <summary>Undoes tentative changes to the node's usage and load.</summary>
-    private void Refresh(Candidate candidate)
+    private void ResetNode(Candidate candidate)
     {
         candidate.Usage = _state.UsageOf(candidate.Node.Id);
         if (candidate.Load is { } load)
@@ -261,5 +261,5 @@ internal sealed class RebalancingRun
         _table.Journal.Add(candidate.Index);
     }
 
-    private sealed record FoundMove(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load, bool DependsOnLoad);
+    private sealed record FoundMove(Candidate Target, TaskGrant? Grant, string Reason, LoadMove Load, bool DependsOnLoad);
 }

@@ -11,9 +11,9 @@ public static class SharedTasks
     {
         if (request.Dependencies.IsEmpty)
             return GroupDependencies.None;
-        var own = state.TasksOf(request.Service).Values
+        var existingSharers = state.TasksOf(request.Service).Values
             .Where(task => task.Revision == request.Revision && task.Eviction is null && IsStaying(task)).ToArray();
-        return new GroupDependencies(request.Dependencies.Select(Find), own);
+        return new GroupDependencies(request.Dependencies.Select(Find), existingSharers);
 
         Sources Find(Dependency dependency)
         {
@@ -32,7 +32,7 @@ public static class SharedTasks
         int MaxSharers(Service source)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
-            var sharers = Math.Max(replicas, (ulong)own.Length + 1); // the explain command simulates an extra task
+            var sharers = Math.Max(replicas, (ulong)existingSharers.Length + 1); // the explain command simulates an extra task
             return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }

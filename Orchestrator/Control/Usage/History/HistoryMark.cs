@@ -17,7 +17,7 @@ public readonly record struct HistoryMark(
     public static HistoryMark Scaling(long time, ulong from, ulong to) =>
         new((uint)time, 0, uint.CreateSaturating(from), uint.CreateSaturating(to), 0, 1);
 
-    public HistoryMark Then(HistoryMark later) => new(
+    public HistoryMark MergeWith(HistoryMark later) => new(
         later.Time,
         later.Deployments > 0 ? later.Revision : Revision,
         Scalings > 0 ? From : later.From,

@@ -68,7 +68,7 @@ public struct HistoryRow
         {
             var mark = rows[0].Mark;
             foreach (var row in rows[1..])
-                mark = mark.Then(row.Mark);
+                mark = mark.MergeWith(row.Mark);
             return Of(key, mark);
         }
         var sums = default(MetricAccumulator);

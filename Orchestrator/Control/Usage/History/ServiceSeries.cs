@@ -23,10 +23,10 @@ internal sealed class ServiceSeries(ServiceId id)
     private double _cpuLimit = double.NaN;
 
     // The task maps as last counted, compared by reference.
-    private object? _tasks;
-    private SortedMap<ServiceTask>? _failures;
+    private object? _countedTasks;
+    private SortedMap<ServiceTask>? _seenFailures;
     private int _running;
-    private int _reporting;
+    private int _expectedToReport;
 
     public void Add(UsageRates task)
     {
@@ -79,9 +79,9 @@ internal sealed class ServiceSeries(ServiceId id)
     {
         if (_sums.Count == 0)
             return _running == 0 ? 1 : double.NaN;
-        if (_sums.Count >= _reporting)
+        if (_sums.Count >= _expectedToReport)
             return 1;
-        return _sums.Count >= MinCoverage * _reporting ? (double)_reporting / _sums.Count : double.NaN;
+        return _sums.Count >= MinCoverage * _expectedToReport ? (double)_expectedToReport / _sums.Count : double.NaN;
     }
 
     private void RecordSpecChanges(StateSnapshot state, Service service, DateTimeOffset since, long now)
@@ -107,30 +107,30 @@ internal sealed class ServiceSeries(ServiceId id)
     private void RecordOomKills(StateSnapshot state, DateTimeOffset since)
     {
         var failures = state.FailuresOf(id);
-        if (ReferenceEquals(failures, _failures))
+        if (ReferenceEquals(failures, _seenFailures))
             return;
         foreach (var task in failures.Values)
-            if ((_failures is null ? task.Meta.UpdatedAt >= since : !_failures.ContainsKey(task.Key))
+            if ((_seenFailures is null ? task.Meta.UpdatedAt >= since : !_seenFailures.ContainsKey(task.Key))
                 && OomKills.LimitOf(state, task) is { } limit)
                 _step.Add(UsageMetric.OomKillLimit, limit);
-        _failures = failures;
+        _seenFailures = failures;
     }
 
     private void CountTasks(StateSnapshot state, DateTimeOffset startedBefore)
     {
         var tasks = state.TasksOf(id);
-        if (ReferenceEquals(tasks, _tasks) && _reporting == _running)
+        if (ReferenceEquals(tasks, _countedTasks) && _expectedToReport == _running)
             return;
-        (_tasks, _running, _reporting) = (tasks, 0, 0);
+        (_countedTasks, _running, _expectedToReport) = (tasks, 0, 0);
         foreach (var task in tasks.Values)
             if (task.Status.State == TaskState.Running && task.Desired <= TaskState.Complete)
             {
                 _running++;
-                _reporting += task.RunningSince > startedBefore ? 0 : 1;
+                _expectedToReport += task.RunningSince > startedBefore ? 0 : 1;
             }
     }
 
-    private void Add(HistoryMark mark) => _mark = _mark?.Then(mark) ?? mark;
+    private void Add(HistoryMark mark) => _mark = _mark?.MergeWith(mark) ?? mark;
 
     private struct Sums
     {

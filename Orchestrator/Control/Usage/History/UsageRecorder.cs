@@ -22,8 +22,8 @@ public sealed class UsageRecorder(DateTimeOffset since)
     private readonly List<HistoryRow> _rows = [];
     private DateTimeOffset _since = since;
     private long? _step;
-    private object? _selectedFrom;
-    private int _untilSelection;
+    private object? _servicesAtSelection;
+    private int _samplesUntilSelection;
 
     public int ServiceLimit { get; init; } = MaxServices;
 
@@ -50,7 +50,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         if (usage.Nodes.Count == 0)
             return;
         _step = StepOf(now);
-        Select(state);
+        SelectServices(state);
         foreach (var node in usage.Nodes.Values)
             foreach (var task in node.Report.Tasks)
                 if (_services.TryGetValue(task.ServiceId, out var series))
@@ -86,13 +86,13 @@ public sealed class UsageRecorder(DateTimeOffset since)
     }
 
     /// <summary>Updates the set of recorded services when the service table has changed.</summary>
-    private void Select(StateSnapshot state)
+    private void SelectServices(StateSnapshot state)
     {
         var services = state.Services;
         var isOverLimit = services.Count > ServiceLimit;
-        if (ReferenceEquals(services, _selectedFrom) || (isOverLimit && --_untilSelection > 0))
+        if (ReferenceEquals(services, _servicesAtSelection) || (isOverLimit && --_samplesUntilSelection > 0))
             return;
-        (_selectedFrom, _untilSelection) = (services, isOverLimit ? SamplesPerSelection : 0);
+        (_servicesAtSelection, _samplesUntilSelection) = (services, isOverLimit ? SamplesPerSelection : 0);
         if (!isOverLimit)
         {
             foreach (var service in services.Values)

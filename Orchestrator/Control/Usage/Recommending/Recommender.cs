@@ -41,9 +41,9 @@ public static class Recommender
     private const long CpuUnit = 10_000_000;
 
     /// <summary>From this share of the time at the limit, the measured CPU use understates the demand.</summary>
-    private const double Throttled = 0.05;
+    private const double ThrottledShare = 0.05;
 
-    private const double AtLimit = 0.9;
+    private const double NearLimitRatio = 0.9;
 
     private static readonly TimeSpan MinDuration = TimeSpan.FromMinutes(5);
 
@@ -71,9 +71,9 @@ public static class Recommender
             notes.Add($"The {(isCpu ? "CPU" : "memory")} reservation does not follow the usage, because the "
                 + "autoscaling target is a percentage of it. Use an absolute target to change that.");
             if (isCpu)
-                cpu = KeepingBase(current.Cpu, cpu);
+                cpu = KeepAutoscalingBase(current.Cpu, cpu);
             else
-                memory = KeepingBase(current.Memory, memory);
+                memory = KeepAutoscalingBase(current.Memory, memory);
         }
         if (used.Duration < FullDuration)
             notes.Add("Provisional: less than a day of data may lack the daily peak.");
@@ -84,35 +84,35 @@ public static class Recommender
     private static ResourceSetting Cpu(ResourceSetting current, ObservedUsage used, long maxLimit, List<string> notes)
     {
         var reservation = RoundUp(used.Cpu * 1e9 * Margin, CpuUnit);
-        var wanted = reservation;
-        if (used.CpuLimited >= Throttled)
+        var wantedLimit = reservation;
+        if (used.CpuLimited >= ThrottledShare)
         {
             notes.Add(string.Create(CultureInfo.InvariantCulture,
                 $"A task was at its CPU limit {used.CpuLimited * 100:0}% of the time, so its demand is unknown. Check "
                 + $"again after the limit is raised."));
             reservation = Math.Max(reservation, current.Reservation);
             // The limit that was reached may have been raised since.
-            wanted = Math.Max(reservation, used.PeakCpu * 1e9 >= AtLimit * current.Limit ? 2 * current.Limit : 0);
+            wantedLimit = Math.Max(reservation, used.PeakCpu * 1e9 >= NearLimitRatio * current.Limit ? 2 * current.Limit : 0);
         }
         if (current.Limit == 0)
             return new(reservation, 0);
-        var limit = Math.Max(current.Limit, Math.Min(wanted, maxLimit));
+        var limit = Math.Max(current.Limit, Math.Min(wantedLimit, maxLimit));
         return new(Math.Min(reservation, limit), limit);
     }
 
     private static ResourceSetting Memory(ObservedUsage used)
     {
         var killedAt = used.OomKillLimit > 0 ? used.OomKillLimit.Value : used.PeakMemory;
-        var needed = used.OomKillLimit is null ? 0 : Math.Max(killedAt * OomIncrease, killedAt + MinOomIncrease);
-        var peak = Math.Max(used.PeakMemory, needed);
+        var oomMinimum = used.OomKillLimit is null ? 0 : Math.Max(killedAt * OomIncrease, killedAt + MinOomIncrease);
+        var peak = Math.Max(used.PeakMemory, oomMinimum);
         return new(
-            Math.Max(MinMemory, RoundUp(Math.Max(used.Memory, needed) * Margin, Mebibyte)),
+            Math.Max(MinMemory, RoundUp(Math.Max(used.Memory, oomMinimum) * Margin, Mebibyte)),
             RoundUp(Math.Max(peak * LimitMargin, peak + MinHeadroom), Mebibyte));
     }
 
     /// <summary>Keeps the base of an autoscaling percentage: the reservation, or without one the limit. A higher limit
     /// therefore turns the old limit into a reservation.</summary>
-    private static ResourceSetting KeepingBase(ResourceSetting current, ResourceSetting proposed)
+    private static ResourceSetting KeepAutoscalingBase(ResourceSetting current, ResourceSetting proposed)
     {
         if (current.Reservation > 0)
             return new(current.Reservation, proposed.Limit == 0 ? 0 : Math.Max(proposed.Limit, current.Reservation));

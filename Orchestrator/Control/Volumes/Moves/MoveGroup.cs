@@ -61,9 +61,9 @@ public sealed class MoveGroup
         if (_copies.Select(CopyProblem).FirstOrDefault(problem => problem is not null) is { } copyProblem)
             return copyProblem;
         var source = _state.Node(_copies[0].NodeId);
-        var obstacle = NodeProblem(source, _copies[0].Hostname);
+        var nodeProblem = NodeProblem(source, _copies[0].Hostname);
         var isLost = source is not { IsDown: false };
-        return isLost ? $"{obstacle}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}" : obstacle;
+        return isLost ? $"{nodeProblem}: {VolumeAdvice.Lost(EngineNames.Arguments(_copies[0].Name))}" : nodeProblem;
     }
 
     private string? CopyProblem(Volume copy)
@@ -85,8 +85,8 @@ public sealed class MoveGroup
     public string? TargetProblem(Node target)
     {
         var name = target.Description.Hostname;
-        if (NodeProblem(target, name) is { } obstacle)
-            return obstacle;
+        if (NodeProblem(target, name) is { } nodeProblem)
+            return nodeProblem;
         if (!target.IsSchedulable)
             return $"node {name} accepts no tasks: see swarmnet explain node {name}";
         var draft = new VolumeDraft(_state, _now);
@@ -112,9 +112,9 @@ public sealed class MoveGroup
             _globalUser = task;
             return;
         }
-        var successor = TrialTask(service, task.Slot);
-        _trialTasks.TryAdd((service.Id, task.Slot), successor);
-        foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, successor)))
+        var trial = TrialTask(service, task.Slot);
+        _trialTasks.TryAdd((service.Id, task.Slot), trial);
+        foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, trial)))
             if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
                 && !_copies.Exists(copy => copy.Name == other.Name))
                 _copies.Add(other);
@@ -133,7 +133,7 @@ public sealed class MoveGroup
                     return $"node {name} does not meet the placement constraints of service {revision.Spec.Name}";
                 continue;
             }
-            if (new Explainer(state, _now).VerdictOf(revision, target, task) is RefusingNode refusal)
+            if (new Explainer(state, _now).VerdictOf(revision, target, task) is RejectedNode refusal)
                 return $"node {name} cannot take task {state.NameOf(task)} ({refusal.Detail}): {refusal.Remedy}";
             if (!revision.Spec.Mode.IsJob)
                 state = After(state, [Change.Create(task with { NodeId = target.Id })]);
@@ -146,9 +146,9 @@ public sealed class MoveGroup
         ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
 
     /// <summary>The slot keeps its data, but needs no resources or ports.</summary>
-    private bool IsScaledDown(ServiceTask successor) => !_state.SpecOf(successor).Mode.IsJob
-        && !_state.TasksOf(successor.ServiceId).Values.Any(
-            task => task.Slot == successor.Slot && task.Desired <= TaskState.Complete);
+    private bool IsScaledDown(ServiceTask trial) => !_state.SpecOf(trial).Mode.IsJob
+        && !_state.TasksOf(trial.ServiceId).Values.Any(
+            task => task.Slot == trial.Slot && task.Desired <= TaskState.Complete);
 
     /// <summary>A removed service may be deployed again, and each slot then needs its volumes on one node.</summary>
     private Volume[] CoMountedByRemovedServices(Volume copy)

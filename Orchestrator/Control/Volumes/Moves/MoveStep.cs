@@ -17,7 +17,7 @@ public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComman
 public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
 {
     private const int MaxAttempts = 10;
-    private const int MaxStops = 3;
+    private const int MaxDowntimes = 3;
     private const int MaxLivePasses = 10;
 
     /// <summary>Once the changes are this small, another pass is not worth scanning all files.</summary>
@@ -26,17 +26,17 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan WaitingPassInterval = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan ReconnectLimit = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan LiveStallLimit = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan FinalStallLimit = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LiveStallTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan FinalStallTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
     /// <summary>Added to the grace period. Nodes may take a minute to stop sending connections to a task.</summary>
-    private static readonly TimeSpan StopLimit = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly VolumeDraft _draft = new(state, now);
+    private readonly VolumeDraft _volumeChanges = new(state, now);
 
     private Volume[] Sources => field ??= MoveRecords.CopiesOn(state, move, move.Source);
 
@@ -88,7 +88,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision Advance(TransferStatus status)
     {
         if (status.IsBusy)
-            return now - status.ActiveAt > (status.IsFinal ? FinalStallLimit : LiveStallLimit)
+            return now - status.ActiveAt > (status.IsFinal ? FinalStallTimeout : LiveStallTimeout)
                 ? Interrupt("the transfer has stalled")
                 : ReportProgress(status);
         if (!status.IsStarted)
@@ -132,21 +132,21 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         if (ReasonToWait() is { } reason)
             return Wait(idle, reason);
-        if (ValidationError() is { } obstacle)
-            return Fail(obstacle);
-        var stop = VolumeHolds.Stop(state, _draft, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
-        if (stop.Waiting is { } limit)
-            return Wait(idle, limit);
+        if (ValidationError() is { } error)
+            return Fail(error);
+        var stop = VolumeHolds.Stop(state, _volumeChanges, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
+        if (stop.Waiting is { } blocker)
+            return Wait(idle, blocker);
         var stopping = WithPhase(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
-        return new([Update(stopping), .. _draft.Changes, .. stop.Changes]);
+        return new([Update(stopping), .. _volumeChanges.Changes, .. stop.Changes]);
     }
 
     private MoveDecision Wait(TransferStatus idle, string reason)
     {
         if (move.Phase != VolumeMovePhase.Waiting)
             return new([Update(WithPhase(VolumeMovePhase.Waiting, reason))]);
-        if (TimeInPhase > WaitLimit)
-            return Fail($"it waited {WaitLimit.TotalMinutes:0} minutes because {reason}");
+        if (TimeInPhase > WaitTimeout)
+            return Fail($"it waited {WaitTimeout.TotalMinutes:0} minutes because {reason}");
         if (move.Message != reason)
             return new([Update(move with { Message = reason })]);
         return now - idle.ActiveAt >= WaitingPassInterval ? new([], TransferCommand.Pass) : MoveDecision.Nothing;
@@ -182,7 +182,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision FailIfStopIsLate(IEnumerable<ServiceTask> users)
     {
         var late = users.FirstOrDefault(task =>
-            TimeInPhase > StopLimit + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
+            TimeInPhase > StopTimeout + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
         return late is null ? MoveDecision.Nothing : Fail($"task {state.NameOf(late)} did not stop in time");
     }
 
@@ -191,26 +191,26 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         // An unresponsive node soon becomes ready or down.
         if (UnreadyNode() is not null)
             return MoveDecision.Nothing;
-        if (ValidationError() is { } obstacle)
-            return Fail(obstacle);
+        if (ValidationError() is { } error)
+            return Fail(error);
         // The node could resume a suspended task on the old copy, so it is evicted. This restarts the stop timeout.
-        if (Suspensions.EvictUsers(state, Sources, now) is { IsEmpty: false } evictions)
+        if (Suspensions.EvictMountingTasks(state, Sources, now) is { IsEmpty: false } evictions)
             return new([Update(WithPhase(VolumeMovePhase.Finishing)), .. evictions]);
         if (MountingTasks().Any())
             return FailIfStopIsLate(MountingTasks());
         foreach (var (source, target) in Sources.Zip(Targets))
-            VolumeSwitch.Complete(_draft, target, [source]);
-        return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _draft.Changes]);
+            VolumeSwitch.Complete(_volumeChanges, target, [source]);
+        return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _volumeChanges.Changes]);
     }
 
     private MoveDecision AwaitStart()
     {
-        var copies = move.Volumes.Select(name => _draft.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
+        var copies = move.Volumes.Select(name => _volumeChanges.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
         var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values)
             .FirstOrDefault(task => IsYetToStart(task) && MountsAny(task, copies));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);
-        return TimeInPhase < StartLimit
+        return TimeInPhase < StartTimeout
             ? MoveDecision.Nothing
             : new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
     }
@@ -226,14 +226,14 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision Interrupt(string reason)
     {
         var isPreparing = move.Phase == VolumeMovePhase.Preparing;
-        if (move.Attempts >= MaxAttempts || move.Stops >= MaxStops || (isPreparing && TimeInPhase > ReconnectLimit))
+        if (move.Attempts >= MaxAttempts || move.Stops >= MaxDowntimes || (isPreparing && TimeInPhase > ReconnectTimeout))
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)
             return MoveDecision.Nothing; // already recorded
         if (Sources.Any(copy => copy.Hold!.StopsTasks)) // keep the lock, but let the tasks resume
-            VolumeHolds.Hold(_draft, Sources, MoveRecords.HoldOf(move));
+            VolumeHolds.Hold(_volumeChanges, Sources, MoveRecords.HoldOf(move));
         var next = isPreparing ? move with { Message = reason } : WithPhase(VolumeMovePhase.Preparing, reason);
-        return new([Update(next), .. _draft.Changes], TransferCommand.Close);
+        return new([Update(next), .. _volumeChanges.Changes], TransferCommand.Close);
     }
 
     private MoveDecision Fail(string reason) => End(VolumeMovePhase.Failed, reason);
@@ -245,14 +245,14 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
         foreach (var copy in Sources.Concat(Targets))
             if (keepsTargets)
-                VolumeHolds.ReleaseAndKeep(_draft, copy);
+                VolumeHolds.ReleaseAndKeep(_volumeChanges, copy);
             else
-                VolumeHolds.Release(_draft, copy);
+                VolumeHolds.Release(_volumeChanges, copy);
         if (keepsTargets)
             message += $"{(message.Length > 0 ? "; " : "")}the incomplete copy on node {move.TargetName} was kept";
         var isTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact && HasTargetFailed();
         var ended = WithPhase(phase, message) with { IsTargetFault = isTargetFault };
-        return new([Update(ended), .. _draft.Changes], TransferCommand.Close);
+        return new([Update(ended), .. _volumeChanges.Changes], TransferCommand.Close);
     }
 
     private bool HasTargetFailed() =>

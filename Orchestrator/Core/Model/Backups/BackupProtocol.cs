@@ -16,7 +16,7 @@ public sealed record ResticStreamRequest : StreamRequest
     public static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Without a frame for this long, the agent stops restic. The manager waits longer.</summary>
-    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(20);
 
     [Key(0)] public ResticOperation Operation { get; init; }
 

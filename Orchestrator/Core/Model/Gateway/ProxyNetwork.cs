@@ -12,7 +12,7 @@ public sealed record ProxyNetwork
     [Key(1)] public string Namespace { get; init; } = "";
 
     /// <summary>The services behind the gateway that this network's tasks can also reach directly.</summary>
-    [Key(2)] public ImmutableArray<ServiceId> Sites { get; init; } = [];
+    [Key(2)] public ImmutableArray<ServiceId> ReachableServices { get; init; } = [];
 
     /// <summary>The link from the host to the node's overlay router, which all outside clients pass.</summary>
     [Key(3)] public bool IsUplink { get; init; }

@@ -150,7 +150,7 @@ public sealed record TaskStatus
 [MessagePackObject]
 public sealed record ContainerStatus
 {
-    public const int KilledExitCode = 128 + 9;
+    public const int SigkillExitCode = 128 + 9;
 
     /// <summary>Docker: 64 hex characters. Processes: the task id.</summary>
     [Key(0)] public string ContainerId { get; init; } = "";

@@ -89,14 +89,14 @@ internal sealed class UserEndpoints(ApiContext context)
                 user.Bindings.Any(item => item.Namespace == request.Namespace || item.Namespace == Namespaces.All);
             if (request.Namespace.Length > 0 && !(Namespaces.IsValid(request.Namespace) && hasRole))
                 throw ApiException.Bad($"Namespace: user {user.Name} has no role in namespace {request.Namespace}");
-            var valid = user.Credentials.RemoveAll(item => item.ExpiresAt <= now);
-            if (valid.Length >= MaxCredentials)
+            var unexpired = user.Credentials.RemoveAll(item => item.ExpiresAt <= now);
+            if (unexpired.Length >= MaxCredentials)
                 throw ApiException.Conflict($"user {user.Name} already has {MaxCredentials} credentials: revoke some");
             var credential = UserCredentials.Issue(request, user.Name, settings, manager.Ids, now, issued);
             (issued.Id, issued.ExpiresAt, issued.User) = (credential.Id, credential.ExpiresAt, user.Name);
             (issued.CaCertificate, issued.Hosts) = (settings.CaCertificate, AccessSetup.HostsOf(state, context));
             issued.Roles = ToDto(user).Roles;
-            user = user with { Credentials = valid.Add(credential), Meta = user.Meta.Touched(now) };
+            user = user with { Credentials = unexpired.Add(credential), Meta = user.Meta.Touched(now) };
             return [.. changes, user.Meta.Version == 0 ? Change.Create(user) : Change.Update(user)];
         }, http.RequestAborted);
         issued.Context = ContextArchive.Write(issued);

@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Api.Autoscaling;
 internal static class AutoscaleRequests
 {
     /// <summary>An update that enables autoscaling without a count starts from the current one, not from 1.</summary>
-    public static void KeepCount(ServiceSpecDto sent, StateSnapshot state, Service stored)
+    public static void KeepReplicaCount(ServiceSpecDto sent, StateSnapshot state, Service stored)
     {
         var omitsCount = sent.Mode is null or { Replicated.Replicas: null }
             or { Replicated: null, Global: null, ReplicatedJob: null, GlobalJob: null };

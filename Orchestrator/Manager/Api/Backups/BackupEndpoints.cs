@@ -201,7 +201,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var copies = BackupCatalog.ActiveCopies(state, ns, name);
         if (BackupPolicy.IsTemplate(name))
         {
-            if (ReplicaRun.FolderNode(state, ns, name, repository) is { } last)
+            if (ReplicaRun.LastResticNode(state, ns, name, repository) is { } last)
                 return state.Node(last)!; // a repository in a local directory is on the node of the last backup
             copies = [.. BackupCatalog.CopiesMatching(state, ns, name)];
         }

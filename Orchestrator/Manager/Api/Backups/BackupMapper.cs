@@ -92,8 +92,8 @@ internal static class BackupMapper
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
         OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
-        BeforeRestore = SnapshotNames.IsUndo(snapshot) ? true : null,
+        BeforeRestore = SnapshotNames.IsSafetySnapshot(snapshot) ? true : null,
         Replaced = lineage.IsReplaced(snapshot) || lineage.IsEmptied(snapshot),
-        Together = SnapshotNames.SetOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
+        Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
     };
 }

@@ -15,21 +15,21 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <param name="name">a volume name, or a template for one volume per slot; empty for the cluster state</param>
 internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
 {
-    private const int MaxPolicies = 1000;
+    private const int MaxPoliciesPerNamespace = 1000;
 
     private readonly BackupCatalog _catalog = new(state);
     private readonly DateTimeOffset _now = manager.Time.GetUtcNow();
     private readonly string _ns = manager.Namespace;
 
-    private BackupPolicy? Stored =>
+    private BackupPolicy? StoredPolicy =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
     /// <summary>The volume name that backups record: its own, or the template if only one replica is dumped.</summary>
-    private string SavedAs => field ??= _catalog.BackupNameOf(_ns, name);
+    private string BackupName => field ??= _catalog.BackupNameOf(_ns, name);
 
     /// <summary>The runs (backups and restores) of the volume, or of a template's volumes. Oldest first.</summary>
     public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
-        .Where(run => run.Volume == SavedAs || SlotTemplates.Matches(name, run.Volume))
+        .Where(run => run.Volume == BackupName || SlotTemplates.Matches(name, run.Volume))
         .OrderBy(run => run.Meta.CreatedAt);
 
     public BackupPolicy Policy => _catalog.PolicyOf(_ns, name) ?? throw ApiException.Missing(
@@ -50,7 +50,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     {
         if (name.Length > 0)
             BackupRequests.VolumeName(_ns, name);
-        var old = Stored;
+        var old = StoredPolicy;
         var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
         if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false })
             ClusterFormat.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
@@ -78,8 +78,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     private void RequireCanStore(BackupPolicy? old)
     {
-        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPolicies)
-            throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
+        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPoliciesPerNamespace)
+            throw ApiException.Conflict($"the limit of {MaxPoliciesPerNamespace} backup policies is reached");
         if (old is not null && old.Namespace != _ns)
             throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
                 + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
@@ -88,7 +88,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <summary>Also cancels its backups and deletes its history. The snapshots stay.</summary>
     public IEnumerable<Change> RemovePolicy()
     {
-        var policy = Stored ?? throw ApiException.Missing(_catalog.PolicyOf(_ns, name) is { } template
+        var policy = StoredPolicy ?? throw ApiException.Missing(_catalog.PolicyOf(_ns, name) is { } template
             ? $"volume {name} is covered by the policy of {template.Volume}: remove that one"
             : $"{BackupCatalog.Describe("", name)} has no backup policy");
         return _catalog.Remove(policy);
@@ -101,7 +101,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (acceptsData)
             ClusterFormat.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
-        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == SavedAs).ToArray();
+        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == BackupName).ToArray();
         if (volumes.Length == 0)
             throw VolumeRefusals.NotFound(name);
         return [.. volumes.Select(volume => PendingRun(volume) ?? NewRun(volume))];
@@ -126,7 +126,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <summary>A policy with a dump command keeps its stored command settings if the request omits them.</summary>
     private BackupPolicyDto WithKeptSettings(BackupPolicyDto dto)
     {
-        if (Stored?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
+        if (StoredPolicy?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
             return dto;
         return dto with
         {
@@ -146,7 +146,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty);
         if (setsAllCommands)
             return access;
-        var storedAccess = Stored!.Settings.CommandAccess;
+        var storedAccess = StoredPolicy!.Settings.CommandAccess;
         var setsNoCommand = dto is { Command: null, RestoreCommand: null or [] };
         if (setsNoCommand || access.Contains(BackupSettings.AnyAccess))
             return storedAccess;
@@ -159,7 +159,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         TextChecks.NoControls("the stack", stack);
         if (name.Length == 0 || stack.Length > BackupRequests.MaxNameLength)
             throw ApiException.Bad("invalid stack: expected the name of a stack, in the policy of a volume");
-        if (Stored is { Stack.Length: > 0 } old && old.Stack != stack)
+        if (StoredPolicy is { Stack.Length: > 0 } old && old.Stack != stack)
             throw ApiException.Conflict($"the policy belongs to stack {old.Stack}: declare it in one stack only, or "
                 + $"first remove it with swarmnet volume backup --rm {BackupCatalog.Arguments(_ns, name)}");
         if (new StackObjects(state, stack).Services.SelectMany(service => service.Spec.Template.AllMounts())

@@ -20,13 +20,13 @@ internal static class CommandAuthorization
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");
         if (manager.Caller.Has(new(Verb.Update, "service-image"))) // this permission skips all checks of privileges
             return [BackupSettings.AnyAccess];
-        var tasks = state.Volumes.Values.Where(copy => SlotTemplates.Matches(pattern, copy.DisplayName))
-            .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).ToArray();
+        var tasks = state.Volumes.Values.Where(volume => SlotTemplates.Matches(pattern, volume.DisplayName))
+            .SelectMany(volume => VolumeHolds.UsersOf(state, volume)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireTaskAccess(manager, state, task);
         // A deployment sets the backup policy before there are tasks, so the services are checked too.
-        var firstVolume = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
-        var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(firstVolume).ToArray();
+        var volumeOfFirstReplica = pattern.Replace(BackupPolicy.SlotTemplate, "1", StringComparison.Ordinal);
+        var services = new VolumeSiblings(state, manager.Namespace).ServicesOf(volumeOfFirstReplica).ToArray();
         foreach (var service in services)
             ServicePrivileges.RequireControl(manager, state, service);
         return

@@ -20,7 +20,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
     /// <exception cref="StorageException">the restore would be refused, or would fail</exception>
     public async Task<RestorePreview[]> PreviewAsync(string volume, Node? target, CancellationToken ct)
     {
-        var run = LostVolumes.OpenRestoreOf(state, volume)
+        var run = LostVolumes.UnfinishedRestoreOf(state, volume)
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");

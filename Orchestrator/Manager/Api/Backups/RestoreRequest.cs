@@ -30,7 +30,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
         // If no service uses the target, a temporary (scratch) service loads the dump. It is cloned from sourceTask.
-        var sourceTask = planner.ScratchModel(source);
+        var sourceTask = planner.TaskToCloneForScratch(source);
         var run = NewRun(source, writes, command, commandVolume: sourceTask is null ? name : source);
         BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
         if (command.IsEmpty)
@@ -65,7 +65,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     private BackupRun WithoutOwnCommand(RestorePlanner planner, BackupRun run, ServiceTask? sourceTask)
     {
         // A snapshot may need the tasks' other volumes (siblings), so those that the caller may not restore are noted.
-        run = planner.WithPolicyCommand(planner.WithSiblingLimits(run, IsForbidden), sourceTask);
+        run = planner.WithPolicyCommand(planner.WithForbiddenVolumes(run, IsForbidden), sourceTask);
         if (!run.Settings.Command.IsEmpty)
             CommandAuthorization.Authorize(manager, state, name);
         return run;

@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Common;
 internal static class Proposals
 {
     /// <summary>The retry limit for conflicts with concurrent writers.</summary>
-    public const int Attempts = 20;
+    public const int DefaultAttempts = 20;
 
     /// <summary>For an object that many writes update: a follower loses every race while the leader writes.</summary>
     private const int ContendedAttempts = 1000;
@@ -37,16 +37,16 @@ internal static class Proposals
     /// <returns>the warnings of admission plugins, and those about dependent services</returns>
     public static async Task<IReadOnlyList<string>> CommitAsync(
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
-        int attempts = Attempts)
+        int attempts = DefaultAttempts)
     {
         var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
         IReadOnlyList<BrokenReference> brokenReferences = [];
         // A round commits, or returns specs for admission plugins (like Kubernetes' admission webhooks) to review.
-        for (var round = 0; round < Attempts; round++)
+        for (var round = 0; round < DefaultAttempts; round++)
         {
             var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, reviews, attempts, ct);
             if (pending.IsEmpty)
-                return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, brokenReferences)];
+                return [.. reviews.Warnings, .. BrokenReferenceWarnings.Of(manager.Caller, brokenReferences)];
             // Outside the namespace's lock, so that a slow plugin delays no other write.
             await reviews.RunAsync(pending, ct);
         }

@@ -68,22 +68,22 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         try
         {
             var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
-            var supplying = ImageCopies.EnsureImageAsync(request.Image, source, engine, present, ct);
-            await RenewReservationAsync(supplying, ct);
+            var imageCopy = ImageCopies.EnsureImageAsync(request.Image, source, engine, present, ct);
+            await RenewReservationAsync(imageCopy, ct);
             var body = request.ToEngine(_id, engine.Name);
-            body.Set("Image", await supplying);
+            body.Set("Image", await imageCopy);
             await CreateVolumesAsync(engine, ct);
             mayExist = true;
             var created = await EngineContainers.CreateAsync(http, context, engine, body, CancellationToken.None);
             view.Clients.CacheNode(created.Text("Id"), engine);
-            await TryChangeAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
+            await TryChangeReservationAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
             return created;
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException)
         {
             // Without the engine's response, the next sync finds out whether it created the container.
             if (!mayExist || e is not ApiException { Code: ErrorCodes.EngineUnreachable })
-                await TryChangeAsync(reserved => Change.Delete(reserved));
+                await TryChangeReservationAsync(reserved => Change.Delete(reserved));
             throw;
         }
     }
@@ -124,7 +124,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (work.IsCompleted || ct.IsCancellationRequested)
                 break;
-            await TryChangeAsync(reserved =>
+            await TryChangeReservationAsync(reserved =>
                 Change.Update(reserved with { Meta = reserved.Meta.Touched(_manager.Time.GetUtcNow()) }));
         }
         await work;
@@ -148,7 +148,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     private IEnumerable<UnplacedVolume> UnplacedVolumes(StateSnapshot state) =>
         request.Volumes.Select(name => state.UnplacedVolumes.GetValueOrDefault(name)).OfType<UnplacedVolume>();
 
-    private async Task TryChangeAsync(Func<StandaloneContainer, Change> change)
+    private async Task TryChangeReservationAsync(Func<StandaloneContainer, Change> change)
     {
         try
         {

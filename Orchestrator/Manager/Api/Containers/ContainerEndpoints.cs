@@ -46,12 +46,12 @@ internal sealed class ContainerEndpoints(ApiContext context)
             Map(Post, action, Verb.Update, "container", ForwardAsync);
         Map(Post, "/update", Verb.Update, "container", UpdateAsync);
         Map(Post, "/rename", Verb.Update, "container", RenameAsync);
-        Map("DELETE", "", Verb.Delete, "container", ChangeAsync);
+        Map("DELETE", "", Verb.Delete, "container", ForwardAndSyncAsync);
 
         routes.MapGet("/exec/{id}/json", InspectExecAsync).Requires(Verb.Read, "container-process");
-        routes.MapPost("/exec/{id}/start", async http => await (await ExecAsync(http)).HijackAsync(http))
+        routes.MapPost("/exec/{id}/start", async http => await (await EngineOfExecAsync(http)).HijackAsync(http))
             .Requires(Verb.Create, "container-process");
-        routes.MapPost("/exec/{id}/resize", async http => await (await ExecAsync(http)).ForwardAsync(http))
+        routes.MapPost("/exec/{id}/resize", async http => await (await EngineOfExecAsync(http)).ForwardAsync(http))
             .Requires(Verb.Update, "container-process");
 
         void Map(string method, string action, Verb verb, string kind, Handler handler)
@@ -125,11 +125,11 @@ internal sealed class ContainerEndpoints(ApiContext context)
         return container.View.Manager?.Store.Current.Named(StoredKinds.Standalones, name) is { } other
             && other.NodeId != container.Engine.Node?.Id
                 ? throw ContainerRequest.NameConflict(name, other.ContainerId)
-                : ChangeAsync(http, container, target);
+                : ForwardAndSyncAsync(http, container, target);
     }
 
     /// <summary>Refreshes the stored container names before responding: the client may reuse a freed name.</summary>
-    private static Task ChangeAsync(HttpContext http, LocatedContainer container, string target)
+    private static Task ForwardAndSyncAsync(HttpContext http, LocatedContainer container, string target)
     {
         if (container.View.Manager is { } manager)
             http.Response.OnStarting(
@@ -139,7 +139,7 @@ internal sealed class ContainerEndpoints(ApiContext context)
 
     private async Task InspectExecAsync(HttpContext http)
     {
-        var engine = await ExecAsync(http);
+        var engine = await EngineOfExecAsync(http);
         var exec = await engine.GetAsync(http.Target(), http.RequestAborted, http.Version());
         if (exec.Field("ProcessConfig").Field("arguments") is JsonArray { Count: > 0 })
             SecretRedaction.RedactExec(exec, await FindInspectedAsync(http, engine, exec.Text("ContainerID")));
@@ -163,6 +163,6 @@ internal sealed class ContainerEndpoints(ApiContext context)
     private Task<LocatedContainer> FindAsync(HttpContext http, string text) =>
         ContainerLocator.FindAsync(context.Engines.For(http), text.TrimStart('/'), http.RequestAborted);
 
-    private Task<NodeEngine> ExecAsync(HttpContext http) =>
+    private Task<NodeEngine> EngineOfExecAsync(HttpContext http) =>
         ContainerLocator.FindExecAsync(context.Engines.For(http), http);
 }

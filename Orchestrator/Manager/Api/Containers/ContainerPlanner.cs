@@ -77,7 +77,7 @@ internal sealed class ContainerPlanner(
     private List<Requirement> RequirementsOf(StateSnapshot state, StandaloneContainer? predecessor)
     {
         List<Requirement> requirements =
-            [.. request.Dependencies.Select(NextTo), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+            [.. request.Dependencies.Select(SameNodeAsContainer), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
         if (WithImage(state) is { } image)
             requirements.Add(image);
         foreach (var volume in request.Volumes)
@@ -122,7 +122,7 @@ internal sealed class ContainerPlanner(
     }
 
     /// <param name="text">a name or id, optionally after <c>NODE/</c></param>
-    private Requirement NextTo(string text)
+    private Requirement SameNodeAsContainer(string text)
     {
         var name = text[(text.LastIndexOf('/') + 1)..];
         var nodes = NodesWhere(survey => survey.Named(name) is not null) is { Count: > 0 } named ? named

@@ -12,14 +12,14 @@ namespace Orchestrator.Manager.Api.Containers;
 /// <summary>Reads the placement requirements from the body of <c>POST /containers/create</c>. Pure.</summary>
 internal sealed class ContainerRequest
 {
-    private const string SharedPrefix = "container:";
+    private const string ContainerModePrefix = "container:";
 
     /// <summary>The labels are stored in the Raft log.</summary>
     private const int MaxLabelCharacters = 256 * 1024;
 
     // Fields that refer to other containers: lists of names, and modes of the form container:NAME.
-    private static readonly string[] SharedLists = ["Links", "VolumesFrom"];
-    private static readonly string[] SharedModes = ["NetworkMode", "PidMode", "IpcMode"];
+    private static readonly string[] ContainerListFields = ["Links", "VolumesFrom"];
+    private static readonly string[] ContainerModeFields = ["NetworkMode", "PidMode", "IpcMode"];
 
     /// <summary>Classic Swarm's environment entries, and the labels that keep them.</summary>
     private static readonly (string Prefix, string Label)[] ExpressionLabels =
@@ -57,12 +57,12 @@ internal sealed class ContainerRequest
     public string Image => Body.Text("Image");
 
     /// <summary>Containers that must be on the same node.</summary>
-    public IEnumerable<string> Dependencies => Host.Texts("Links").Concat(Host.Texts("VolumesFrom"))
+    public IEnumerable<string> Dependencies => HostConfig.Texts("Links").Concat(HostConfig.Texts("VolumesFrom"))
         .Concat(Endpoints.SelectMany(endpoint => endpoint.Value.Texts("Links")))
         .Select(entry => entry.Split(':')[0].TrimStart('/'))
-        .Concat(SharedModes.Select(mode => Host.Text(mode))
-            .Where(mode => mode.StartsWith(SharedPrefix, StringComparison.Ordinal))
-            .Select(mode => mode[SharedPrefix.Length..]))
+        .Concat(ContainerModeFields.Select(mode => HostConfig.Text(mode))
+            .Where(mode => mode.StartsWith(ContainerModePrefix, StringComparison.Ordinal))
+            .Select(mode => mode[ContainerModePrefix.Length..]))
         .Distinct();
 
     /// <summary>Without the networks that every engine has.</summary>
@@ -70,9 +70,9 @@ internal sealed class ContainerRequest
 
     public IEnumerable<string> Volumes => VolumesOf(Body);
 
-    public bool MountsHostPaths => Sources(Host, "bind").Any();
+    public bool MountsHostPaths => Sources(HostConfig, "bind").Any();
 
-    private JsonNode? Host => Body.Field("HostConfig");
+    private JsonNode? HostConfig => Body.Field("HostConfig");
 
     private KeyValuePair<string, JsonNode?>[] Endpoints => EndpointsOf(Body).Members();
 
@@ -85,7 +85,7 @@ internal sealed class ContainerRequest
     public static IEnumerable<string> NetworkNames(JsonNode body) =>
         EndpointsOf(body).Members().Select(endpoint => endpoint.Key)
             .Prepend(body.Field("HostConfig").Text("NetworkMode"))
-            .Where(name => name is not ("" or "default") && !name.StartsWith(SharedPrefix, StringComparison.Ordinal))
+            .Where(name => name is not ("" or "default") && !name.StartsWith(ContainerModePrefix, StringComparison.Ordinal))
             .Distinct();
 
     /// <summary>The message is Docker's.</summary>
@@ -122,13 +122,13 @@ internal sealed class ContainerRequest
     /// <summary>Clients may name another container <c>NODE/NAME</c>, but its engine knows only NAME.</summary>
     private static void RemoveNodePrefixes(JsonObject body, string node)
     {
-        var holders = EndpointsOf(body).Members().Select(endpoint => endpoint.Value).Append(body.Field("HostConfig"));
-        foreach (var holder in holders.OfType<JsonObject>())
+        var sections = EndpointsOf(body).Members().Select(endpoint => endpoint.Value).Append(body.Field("HostConfig"));
+        foreach (var section in sections.OfType<JsonObject>())
         {
-            foreach (var list in SharedLists.Where(list => holder.Field(list) is JsonArray))
-                holder.Set(list, holder.Texts(list).Select(entry => Without($"{node}/", entry)).ToJson());
-            foreach (var mode in SharedModes.Where(mode => holder.Field(mode) is not null))
-                holder.Set(mode, holder.Text(mode).Replace($"{SharedPrefix}{node}/", SharedPrefix));
+            foreach (var list in ContainerListFields.Where(list => section.Field(list) is JsonArray))
+                section.Set(list, section.Texts(list).Select(entry => Without($"{node}/", entry)).ToJson());
+            foreach (var mode in ContainerModeFields.Where(mode => section.Field(mode) is not null))
+                section.Set(mode, section.Text(mode).Replace($"{ContainerModePrefix}{node}/", ContainerModePrefix));
         }
 
         static string Without(string prefix, string text)
@@ -157,26 +157,26 @@ internal sealed class ContainerRequest
     /// <summary>A limit reserves its amount, as in classic Swarm, unless a smaller reservation is given.</summary>
     private NodeResources Reservations()
     {
-        var reserved = Host.Number("MemoryReservation");
-        var memory = reserved > 0 ? reserved : Host.Number("Memory");
+        var reserved = HostConfig.Number("MemoryReservation");
+        var memory = reserved > 0 ? reserved : HostConfig.Number("Memory");
         return new() { MemoryBytes = Math.Max(0, memory), NanoCpus = NanoCpuLimit() };
     }
 
     private long NanoCpuLimit()
     {
-        var nanoCpus = Host.Number("NanoCpus");
+        var nanoCpus = HostConfig.Number("NanoCpus");
         if (nanoCpus > 0)
             return nanoCpus;
-        var period = Host.Number("CpuPeriod");
-        return (long)Math.Clamp(1e9 * Host.Number("CpuQuota") / (period > 0 ? period : 100_000), 0, 1e15);
+        var period = HostConfig.Number("CpuPeriod");
+        return (long)Math.Clamp(1e9 * HostConfig.Number("CpuQuota") / (period > 0 ? period : 100_000), 0, 1e15);
     }
 
     /// <summary>Ranges are left out: the engine picks a free port of a range.</summary>
     private IEnumerable<PortConfig> FixedPorts()
     {
-        var bindings = Host.Text("NetworkMode") == NodeNetworks.Host
+        var bindings = HostConfig.Text("NetworkMode") == NodeNetworks.Host
             ? Body.Field("ExposedPorts").Members().Select(port => (port.Key, Number: port.Key.Split('/')[0], Ip: ""))
-            : Host.Field("PortBindings").Members().SelectMany(port => port.Value.Items()
+            : HostConfig.Field("PortBindings").Members().SelectMany(port => port.Value.Items()
                 .Select(binding => (port.Key, Number: binding.Text("HostPort"), Ip: binding.Text("HostIp"))));
         foreach (var (key, text, ip) in bindings)
             if (ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0)

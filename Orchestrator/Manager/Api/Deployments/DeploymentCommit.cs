@@ -25,7 +25,7 @@ internal sealed class DeploymentCommit
         ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
         Scratch = new ScratchCluster(manager, isSubmission: true);
-        foreach (var ns in _namespaces.Where(HasHistory))
+        foreach (var ns in _namespaces.Where(RecordsRevisionIn))
             Scratch.Apply(DeploymentLifecycle.SyncHistory(Scratch.ContextIn(ns), stack));
     }
 
@@ -57,9 +57,9 @@ internal sealed class DeploymentCommit
             RequireNoOneShot(before);
             // A route moves to another service only once that is ready. Updates wait for running one-shot tasks.
             Scratch.Apply(RouteTakeovers.Begin(before, Scratch.State.In(ns), _stack, [.. services[ns]]));
-            Scratch.Apply(OneShots.Protect(before, Scratch.State.In(ns), _stack));
+            Scratch.Apply(OneShots.WaitForRunning(before, Scratch.State.In(ns), _stack));
             AddWarnings(before, Scratch.State.In(ns));
-            if (HasHistory(ns))
+            if (RecordsRevisionIn(ns))
                 Record(ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] });
         }
         var transaction = Scratch.Writes;
@@ -69,7 +69,7 @@ internal sealed class DeploymentCommit
 
     /// <summary>Whether a stack revision is recorded. The stack of <c>swarmnet apply</c> has none.</summary>
     /// <remarks>A caller who cannot change services must not supersede the deployments of others.</remarks>
-    private bool HasHistory(string ns) => _stack != StackLabels.Applied
+    private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
     /// <summary>Undoes the pruning, so that old objects stay until the rollout ends. A removal is applied again if its
@@ -78,7 +78,7 @@ internal sealed class DeploymentCommit
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
-        var deferring = _namespaces.Where(ns => HasHistory(ns)
+        var deferring = _namespaces.Where(ns => RecordsRevisionIn(ns)
             && Pruning.MustWaitFor(Scratch.Start.In(ns), Scratch.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
         foreach (var index in deferring.Count == 0 ? [] : search.UndoPruning())
@@ -86,7 +86,7 @@ internal sealed class DeploymentCommit
             var write = writes[index];
             var removed = deferring.Contains(write.Namespace) ? write.RemovedFrom(Scratch.State) : null;
             var mustPrecede = removed is Service service
-                && Pruning.MustPrecede(Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
+                && Pruning.MustRemoveAtOnce(Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
             if (removed is not null && !mustPrecede)
             {
                 Deferred.Add(index);

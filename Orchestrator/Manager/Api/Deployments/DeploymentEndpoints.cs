@@ -70,13 +70,13 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             throw ApiException.Bad("Stack: the name of the stack is required");
         manager.Audit?.Name = $"{stack} (stack)";
         var revision = new StackRevision { Stack = stack, BuiltImages = [.. deployment.BuiltImages ?? []] };
-        for (var attempt = 0; attempt < Proposals.Attempts; attempt++)
+        for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
             var calls = createCalls();
             var commit = new DeploymentCommit(manager, stack, NamespacesOf(calls));
             RequireUpToDate(deployment, calls, commit.Scratch);
             var writes = calls.ConvertAll(call => call.ToWrite(ct));
-            var search = new WriteOrder(commit.Scratch, writes) { ReleasesRoutes = true };
+            var search = new WriteOrder(commit.Scratch, writes) { MayTakeOverRoutes = true };
             var order = await search.FindAsync(ct);
             var plan = PlanOf(manager, calls, commit.Scratch, search, order);
             if (order is null)

@@ -20,7 +20,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     public IReadOnlyDictionary<int, ApiException> Refusals => _refusals;
 
     /// <summary>If a change needs a pruned service's HTTP routes, frees them instead of removing it early.</summary>
-    public bool ReleasesRoutes { get; init; }
+    public bool MayTakeOverRoutes { get; init; }
 
     /// <summary>Leaves the result of the deployment in the scratch cluster.</summary>
     /// <returns>the indexes of all writes; null if no order works</returns>
@@ -30,9 +30,9 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         var removals = InPhase(DeploymentPhases.Prune);
         var blocked = await TryAllAsync(InPhase(DeploymentPhases.Change), ct);
         // Freeing a route is tried first, because it keeps the pruned service running until the end.
-        while (blocked.Count > 0 && ReleasesRoutes && ReleaseRoutes(blocked, removals))
+        while (blocked.Count > 0 && MayTakeOverRoutes && ReleaseRoutes(blocked, removals))
             blocked = await TryAllAsync(blocked, ct);
-        if (blocked.Count > 0 && (removals.Count == 0 || !await UnblockAsync(blocked, removals, ct)))
+        if (blocked.Count > 0 && (removals.Count == 0 || !await TryWithEarlyRemovalsAsync(blocked, removals, ct)))
             return null;
         var (undo, pruningStart) = (scratch.Checkpoint(), _order.Count);
         var refused = await TryAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
@@ -78,7 +78,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     }
 
     /// <summary>Runs the blocked changes, each after the removals it needs. Those leave the removals list.</summary>
-    private async Task<bool> UnblockAsync(List<int> blocked, List<int> removals, CancellationToken ct)
+    private async Task<bool> TryWithEarlyRemovalsAsync(List<int> blocked, List<int> removals, CancellationToken ct)
     {
         // Trial: with everything pruned, the remaining refusals are final, and the order of the changes is known.
         var undo = Checkpoint();

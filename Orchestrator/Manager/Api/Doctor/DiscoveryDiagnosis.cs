@@ -9,7 +9,7 @@ public sealed record DiscoveryFacts
 
     public int AddressCount { get; init; }
 
-    public string Ignored { get; init; } = "";
+    public string IgnoredEntries { get; init; } = "";
 
     /// <summary>Why the source cannot be read.</summary>
     public string Error { get; init; } = "";
@@ -20,7 +20,7 @@ public sealed record DiscoveryFacts
     /// <summary>The file that prevents an unattended join, if there is one.</summary>
     public string? FormerNodeFile { get; init; }
 
-    public string SearchProblem { get; init; } = "";
+    public string LeaderSearchProblem { get; init; } = "";
 
     public string RegistrationProblem { get; init; } = "";
 }
@@ -49,8 +49,8 @@ internal static class DiscoveryDiagnosis
                 $"this manager cannot register itself: {facts.RegistrationProblem}",
                 "its entry expires, and other nodes cannot discover it",
                 "check that the store runs, and that the credentials in --discovery-opt allow writes");
-        if (facts.SearchProblem.Length > 0)
-            yield return new Finding(Severity.Error, Check, $"this node cannot find the leader: {facts.SearchProblem}",
+        if (facts.LeaderSearchProblem.Length > 0)
+            yield return new Finding(Severity.Error, Check, $"this node cannot find the leader: {facts.LeaderSearchProblem}",
                 "its tasks keep running, but it receives no changes",
                 $"check that a quorum of managers runs, and that {facts.Url} lists their addresses");
     }
@@ -59,7 +59,7 @@ internal static class DiscoveryDiagnosis
     {
         { Error.Length: > 0 } => new Finding(Severity.Warn, Check, $"cannot read {facts.Url}: {facts.Error}",
             Consequence, "check the source, --discovery and --discovery-opt"),
-        { Ignored.Length: > 0 } => new Finding(Severity.Warn, Check, $"{facts.Url}: {facts.Ignored}",
+        { IgnoredEntries.Length: > 0 } => new Finding(Severity.Warn, Check, $"{facts.Url}: {facts.IgnoredEntries}",
             "such entries are ignored", "correct or remove them"),
         { AddressCount: 0 } => new Finding(Severity.Warn, Check, $"{facts.Url} lists no managers",
             Consequence, "add the managers' addresses; for a store, start the managers with the same --discovery"),

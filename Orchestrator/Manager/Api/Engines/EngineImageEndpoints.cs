@@ -201,7 +201,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             {
                 using var request = await engine.CreateRequestAsync(HttpMethod.Post, http.Target(), http.Version(), ct);
                 request.Headers.TryAddWithoutValidation(AuthHeader, http.Request.Headers[AuthHeader].ToString());
-                return (engine, await ImageCopies.ErrorOfAsync(engine, request, ct));
+                return (engine, await ImageCopies.SendAndReadErrorAsync(engine, request, ct));
             }
             catch (ApiException e)
             {

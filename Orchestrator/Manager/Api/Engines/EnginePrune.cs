@@ -20,7 +20,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     private readonly CancellationToken _ct = http.RequestAborted;
 
     public static bool IncludesNamedVolumes(HttpContext http) =>
-        http.Version() < AnonymousOnlyVersion || Flag(http, "all", byDefault: false);
+        http.Version() < AnonymousOnlyVersion || BooleanFilter(http, "all", byDefault: false);
 
     /// <summary>The engine's own prune. It lasts as long as the client waits.</summary>
     public async Task<JsonNode> ForwardAsync()
@@ -34,7 +34,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
 
     /// <summary>Spares cluster and Swarm mode networks, and those that stopped containers need to start.</summary>
     /// <returns>the deleted names</returns>
-    public async Task<List<string>> NetworksAsync(PruneFilter filter)
+    public async Task<List<string>> PruneNetworksAsync(PruneFilter filter)
     {
         var deleted = new List<string>();
         // A container that has never started has only the name or id that it was created with.
@@ -58,18 +58,18 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     }
 
     /// <returns>the API response; null if the cluster needs none of them, so the engine's own prune is safe</returns>
-    public async Task<JsonNode?> VolumesAsync()
+    public async Task<JsonNode?> PruneVolumesAsync()
     {
         if (!_guard.IsInCluster || !IncludesNamedVolumes(http))
             return null;
         var listed = (await engine.GetAsync("/volumes", _ct)).Field("Volumes").Items();
-        var kept = await _guard.KeptVolumesAsync(listed.Select(volume => volume.Text("Name")), _ct);
-        if (kept.Count == 0)
+        var usedByCluster = await _guard.KeptVolumesAsync(listed.Select(volume => volume.Text("Name")), _ct);
+        if (usedByCluster.Count == 0)
             return null;
         var filter = FilterOf("all");
         var names = listed.Where(volume => volume.Text("Driver") == "local" && volume.Map("Options").IsEmpty
                 && filter.Matches(default, volume.Map("Labels")))
-            .Select(volume => volume.Text("Name")).Except(kept.Keys).ToArray();
+            .Select(volume => volume.Text("Name")).Except(usedByCluster.Keys).ToArray();
         var sizes = (names.Length == 0 ? null : await DiskUsageAsync("volume")).Field("Volumes").Items()
             .ToLookup(volume => volume.Text("Name"), volume => Math.Max(0, volume.Field("UsageData").Number("Size")));
         var deleted = new List<string>();
@@ -84,21 +84,21 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         };
     }
 
-    /// <inheritdoc cref="VolumesAsync"/>
-    public async Task<JsonNode?> ImagesAsync()
+    /// <inheritdoc cref="PruneVolumesAsync"/>
+    public async Task<JsonNode?> PruneImagesAsync()
     {
         if (!_guard.IsInCluster)
             return null;
-        var (filter, onlyDangling) = (FilterOf("dangling", "until"), Flag(http, "dangling", byDefault: true));
+        var (filter, onlyDangling) = (FilterOf("dangling", "until"), BooleanFilter(http, "dangling", byDefault: true));
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
             .Where(image => !onlyDangling || UsedImageIndex.TagsOf(image).Length == 0).ToArray();
-        var kept = await _guard.KeptImagesAsync(_ct);
-        await _guard.UnpinAsync(kept, selected, _ct); // removes placeholder containers that protect unneeded images
-        if (selected.All(image => kept.UseOf(image) is null))
+        var usedByCluster = await _guard.KeptImagesAsync(_ct);
+        await _guard.UnpinAsync(usedByCluster, selected, _ct); // removes placeholder containers that protect unneeded images
+        if (selected.All(image => usedByCluster.UseOf(image) is null))
             return null;
         var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Select(container => container.Text("ImageID")).ToHashSet();
-        var unused = selected.Where(image => kept.UseOf(image) is null && !usedImageIds.Contains(image.Text("Id"))
+        var unused = selected.Where(image => usedByCluster.UseOf(image) is null && !usedImageIds.Contains(image.Text("Id"))
             && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels")))
             .ToArray();
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
@@ -114,8 +114,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     }
 
     /// <summary>A task needs containers that do not run: unstarted, suspended and completed init containers.</summary>
-    /// <inheritdoc cref="VolumesAsync"/>
-    public async Task<JsonNode?> ContainersAsync()
+    /// <inheritdoc cref="PruneVolumesAsync"/>
+    public async Task<JsonNode?> PruneContainersAsync()
     {
         if (!_guard.IsInCluster)
             return null;
@@ -148,7 +148,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     private PruneFilter FilterOf(params string[] keys) =>
         new(ListFilters.Of(http, ["label", "label!", EngineFilters.Node, .. keys]), context.Time.GetUtcNow());
 
-    private static bool Flag(HttpContext http, string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
+    private static bool BooleanFilter(HttpContext http, string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
     {
         [] => byDefault,
         ["1"] => true,

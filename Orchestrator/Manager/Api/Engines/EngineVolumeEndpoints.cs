@@ -78,7 +78,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var withoutEngine = lastKnown.Concat(UnplacedToList(view, filters, placed));
         await JsonTree.RespondAsync(http, new JsonObject
         {
-            ["Volumes"] = placed.Concat(withoutEngine.Select(Write)).ToJson(),
+            ["Volumes"] = placed.Concat(withoutEngine.Select(ToDockerJson)).ToJson(),
             ["Warnings"] = missing.IsEmpty ? null : missing.Select(node => node.Error).ToJson(),
         });
 
@@ -124,7 +124,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         results.RequireUnique("volume", text);
         await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)]
             ? WithNode(volume, engine)
-            : Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
+            : ToDockerJson(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
     }
 
     private static async Task CreateAsync(HttpContext http, EngineView view)
@@ -159,7 +159,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         if ((await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found is [var first, ..])
             return WithNode(first.Value, first.Engine);
         if (Unplaced(view, name) is { } stored)
-            return Write(stored);
+            return ToDockerJson(stored);
         // With only one node, the placement need not wait.
         if (view.Engines is [var only] && CurrentCopies.Of(manager.Store.Current, name).Length == 0)
         {
@@ -168,7 +168,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         }
         await RequireDriverAsync(view, volume.Driver, ct);
         await manager.CommitAsync(state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
-        return Write(Unplaced(view, name) ?? volume);
+        return ToDockerJson(Unplaced(view, name) ?? volume);
     }
 
     /// <summary>Queries the engines, because a node's report lacks a plugin that was just installed.</summary>
@@ -238,7 +238,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         return volume;
     }
 
-    private static JsonObject Write(UnplacedVolume volume) => new()
+    private static JsonObject ToDockerJson(UnplacedVolume volume) => new()
     {
         ["CreatedAt"] = volume.Meta.CreatedAt.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z",
         ["Driver"] = volume.Driver,

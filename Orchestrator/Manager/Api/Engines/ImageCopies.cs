@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Engines;
 internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 {
     /// <summary>The config fields that are compared. Engines of different versions add others.</summary>
-    private static readonly string[] Settings =
+    private static readonly string[] ComparedFields =
     [
         "Cmd", "Entrypoint", "Env", "ExposedPorts", "Healthcheck", "Labels", "StopSignal", "User", "Volumes",
         "WorkingDir",
@@ -20,7 +20,7 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
     public bool IsOnManager => Engine.Node?.Spec.Role == NodeRole.Manager;
 
     /// <summary>When the image was built or last tagged.</summary>
-    public long Ticks => Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
+    public long BuiltOrTaggedTicks => Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
 
     private bool UsesContainerd => Image.Field("GraphDriver").Field("Data").Members().Length == 0;
 
@@ -30,9 +30,9 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 
     /// <summary>On a containerd worker the tag time is that of the copying, so the build time is used.</summary>
     public bool IsNewerThan(EngineImage other) =>
-        (UsesContainerd && !IsOnManager ? TicksOf(Image.Text("Created")) : Ticks) > other.Ticks;
+        (UsesContainerd && !IsOnManager ? TicksOf(Image.Text("Created")) : BuiltOrTaggedTicks) > other.BuiltOrTaggedTicks;
 
-    private IEnumerable<string> Content() => Settings.Select(name => Image.Field("Config").Field(name)?.ToJsonString())
+    private IEnumerable<string> Content() => ComparedFields.Select(name => Image.Field("Config").Field(name)?.ToJsonString())
         .Select(json => json is null or "\"\"" or "[]" or "{}" ? "" : json)
         .Concat(Image.Field("RootFS").Texts("Layers"));
 
@@ -57,7 +57,7 @@ internal static class ImageCopies
     /// <returns>null when no engine has the image</returns>
     public static EngineImage? Newest(IEnumerable<(NodeEngine Engine, JsonNode? Image)> copies) => copies
         .Where(copy => copy.Image is not null).Select(copy => new EngineImage(copy.Engine, copy.Image!))
-        .MaxBy(copy => (copy.IsOnManager, copy.Ticks));
+        .MaxBy(copy => (copy.IsOnManager, copy.BuiltOrTaggedTicks));
 
     /// <summary>Provides the image on the target, if possible without a registry or its credentials.</summary>
     /// <param name="present">the target's image of that name</param>
@@ -87,7 +87,7 @@ internal static class ImageCopies
             HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
         load.Content = new EngineProxy.StreamedBody(await archive.Content.ReadAsStreamAsync(ct));
         var loaded = name;
-        if (await ErrorOfAsync(target, load, RecordId, ct) is { } error)
+        if (await SendAndReadErrorAsync(target, load, RecordId, ct) is { } error)
             throw ApiException.Unavailable(
                 $"cannot copy image {name} from {source.Engine.Name} to {target.Name}: {error}");
         return loaded;
@@ -110,16 +110,16 @@ internal static class ImageCopies
             var path = $"{PathOf(name)}/tag?repo={Uri.EscapeDataString(image.Name)}&tag={image.Tag}";
             using var tag = await engine.CreateRequestAsync(
                 HttpMethod.Post, path, ApiVersions.Newest, http.RequestAborted);
-            await ErrorOfAsync(engine, tag, http.RequestAborted); // the load has succeeded in any case
+            await SendAndReadErrorAsync(engine, tag, http.RequestAborted); // the load has succeeded in any case
         }
     }
 
     /// <summary>Sends a request whose response is a stream of progress messages, and waits for its end.</summary>
     /// <returns>null when it succeeded</returns>
-    public static Task<string?> ErrorOfAsync(NodeEngine engine, HttpRequestMessage request, CancellationToken ct) =>
-        ErrorOfAsync(engine, request, _ => { }, ct);
+    public static Task<string?> SendAndReadErrorAsync(NodeEngine engine, HttpRequestMessage request, CancellationToken ct) =>
+        SendAndReadErrorAsync(engine, request, _ => { }, ct);
 
-    private static async Task<string?> ErrorOfAsync(
+    private static async Task<string?> SendAndReadErrorAsync(
         NodeEngine engine, HttpRequestMessage request, Action<string> output, CancellationToken ct)
     {
         try
@@ -149,7 +149,7 @@ internal static class ImageCopies
     {
         using var pull = await engine.CreateRequestAsync(
             HttpMethod.Post, $"/images/create?fromImage={Uri.EscapeDataString(Tagged(name))}", ApiVersions.Newest, ct);
-        if (await ErrorOfAsync(engine, pull, ct) is { } error)
+        if (await SendAndReadErrorAsync(engine, pull, ct) is { } error)
             throw ApiException.Missing($"No such image: {name} ({engine.Name}: {error})");
     }
 }

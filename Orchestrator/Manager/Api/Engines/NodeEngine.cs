@@ -18,7 +18,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Every engine accepts this minor API version: it is the highest minimum, that of Engine 29.0.</summary>
-    private const int AcceptedByAll = 44;
+    private const int HighestMinimumVersion = 44;
 
     /// <summary>For swarmnet's own calls. Forwarded calls last as long as their client waits.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
@@ -92,7 +92,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         // From API 1.41 on, the engine would ignore this argument and list all images.
         var hasOldFilter = target.Contains("?filter=", StringComparison.Ordinal)
             || target.Contains("&filter=", StringComparison.Ordinal);
-        if (version < AcceptedByAll && newest == ApiVersions.Newest && !hasOldFilter)
+        if (version < HighestMinimumVersion && newest == ApiVersions.Newest && !hasOldFilter)
             version = Math.Max(version, await OldestVersionAsync(ct));
         return new(method, new Uri(
             $"http://docker/v{ApiVersions.Text(Math.Min(version, newest))}{target}",

@@ -68,9 +68,9 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         var prune = new EnginePrune(http, context, engine);
         var report = kind switch
         {
-            "containers" => await prune.ContainersAsync(),
-            "volumes" => await prune.VolumesAsync(),
-            "images" => await prune.ImagesAsync(),
+            "containers" => await prune.PruneContainersAsync(),
+            "volumes" => await prune.PruneVolumesAsync(),
+            "images" => await prune.PruneImagesAsync(),
             _ => null,
         };
         return report ?? await prune.ForwardAsync();

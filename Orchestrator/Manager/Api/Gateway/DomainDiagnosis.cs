@@ -18,16 +18,16 @@ internal static class DomainDiagnosis
     public static async Task<IReadOnlyList<Finding>> RunAsync(
         ManagerContext manager, StateSnapshot state, IEnumerable<Service> services, CancellationToken ct)
     {
-        Service[] served = [.. services.Where(service => GatewayOptions.Domains.IsSet(service.Spec))];
-        if (served.Length == 0)
+        Service[] withDomains = [.. services.Where(service => GatewayOptions.Domains.IsSet(service.Spec))];
+        if (withDomains.Length == 0)
             return [];
-        var routes = RoutesOf(state, served, manager.Time.GetUtcNow());
+        var routes = RoutesOf(state, withDomains, manager.Time.GetUtcNow());
         Finding[] findings =
         [
-            .. OfNodes(new GatewayHealth(state), routes).Concat(OfLabels(state, served)).Concat(OfBackends(routes))
+            .. OfGatewayNodes(new GatewayHealth(state), routes).Concat(OfLabels(state, withDomains)).Concat(OfBackends(routes))
                 .Concat(OfAuthentication(state, routes))
                 .Concat(routes.DistinctBy(route => route.Route.Host).Select(OfCertificate).OfType<Finding>())
-                .Concat((await OfHostsAsync(manager, state, routes, ct)).Select(pair => pair.Finding))
+                .Concat((await OfHostNamesAsync(manager, state, routes, ct)).Select(pair => pair.Finding))
                 .OrderByDescending(finding => finding.Severity),
         ];
         if (findings.Length > MaxFindings)
@@ -47,11 +47,11 @@ internal static class DomainDiagnosis
         ManagerContext manager, StateSnapshot state, Service service, CancellationToken ct)
     {
         var routes = RoutesOf(state, [service], manager.Time.GetUtcNow());
-        Finding[] shared = [.. OfLabels(state, [service]), .. OfAuthentication(state, routes)];
-        var findings = await OfHostsAsync(manager, state, routes, ct);
+        Finding[] serviceFindings = [.. OfLabels(state, [service]), .. OfAuthentication(state, routes)];
+        var findings = await OfHostNamesAsync(manager, state, routes, ct);
         foreach (var host in routes.DistinctBy(route => route.Route.Host))
         {
-            findings.AddRange(shared.Select(finding => (host.Route.Host, finding)));
+            findings.AddRange(serviceFindings.Select(finding => (host.Route.Host, finding)));
             if (host.CertificateProblem is { IsServed: true })
                 findings.Add((host.Route.Host, OfCertificate(host)!));
         }
@@ -70,7 +70,7 @@ internal static class DomainDiagnosis
     ];
 
     /// <summary>Whether clients and the CA can find the gateway under each name.</summary>
-    private static async Task<List<(string Host, Finding Finding)>> OfHostsAsync(
+    private static async Task<List<(string Host, Finding Finding)>> OfHostNamesAsync(
         ManagerContext manager, StateSnapshot state, ServiceRoute[] routes, CancellationToken ct)
     {
         // Hosts without a certificate first: DNS is the most common cause.
@@ -93,7 +93,7 @@ internal static class DomainDiagnosis
         return findings;
     }
 
-    private static IEnumerable<Finding> OfNodes(GatewayHealth gateway, ServiceRoute[] routes) => routes
+    private static IEnumerable<Finding> OfGatewayNodes(GatewayHealth gateway, ServiceRoute[] routes) => routes
         .Select(route => gateway.Of(route.Service, route.Route)).OfType<RouteProblem>()
         .DistinctBy(problem => problem.Cause)
         .Select(problem => new Finding(
@@ -135,14 +135,14 @@ internal static class DomainDiagnosis
                 "clients and the CA cannot find the gateway, unless they use another DNS",
                 "create an A record with the address of a node");
         // A valid certificate from HTTP-01 shows that the CA reached the gateway under this name.
-        var isProven = host is { UsesHttp01: true, CertificateProblem: null };
+        var caReachedGateway = host is { UsesHttp01: true, CertificateProblem: null };
         foreach (var family in found.Where(address => !nodes.Contains(address)).GroupBy(item => item.AddressFamily))
         {
             var isIpv6 = family.Key == AddressFamily.InterNetworkV6;
             var record = isIpv6 ? "AAAA" : "A";
             var targets = RouteProblems.Names([.. family.Select(item => item.ToString())]);
             var summary = $"the {record} record of {name} points to {targets}, which is not a known address of a node";
-            yield return isProven
+            yield return caReachedGateway
                 ? new(Severity.Ok, Check, $"{summary}, but the CA reached the gateway")
                 : new(Severity.Warn, Check, summary,
                     (isIpv6 ? "the CA and most clients try IPv6 first; " : "")

@@ -30,7 +30,7 @@ internal static class PlacementUpdate
             ClusterFormat.Require(manager, Formats.DataSafety, "the gateway's ports and constraints");
             CheckPorts(state, old, next, apiPort);
             CheckNodes(state, next);
-            if (RouteAdmission.PlacementConflict(state, next) is { } conflict)
+            if (RouteAdmission.GatewayPlacementConflict(state, next) is { } conflict)
                 throw ApiException.Conflict(conflict, ErrorCodes.InUse);
         }
         return next.IsDefault ? null : next;

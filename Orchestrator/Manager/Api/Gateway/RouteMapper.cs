@@ -26,11 +26,11 @@ internal static class RouteMapper
         var health = new RouteHealth(state, service, now);
         return routes.Select(route =>
         {
-            var ofGateway = gateway.Of(service, route);
+            var gatewayProblem = gateway.Of(service, route);
             // The first problem that breaks the route wins. Any other problem of the gateway becomes a warning then.
-            var problem = new[] { ofGateway, health.OfBackend(route), health.OfCertificate(route) }
-                .FirstOrDefault(found => found is { IsServed: false }) ?? ofGateway;
-            string[] extraWarnings = ofGateway is not null && ofGateway != problem ? [ofGateway.Message] : [];
+            var problem = new[] { gatewayProblem, health.OfBackend(route), health.OfCertificate(route) }
+                .FirstOrDefault(found => found is { IsServed: false }) ?? gatewayProblem;
+            string[] extraWarnings = gatewayProblem is not null && gatewayProblem != problem ? [gatewayProblem.Message] : [];
             return new RouteDto
             {
                 Host = route.Host,

@@ -45,7 +45,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var seesAll = manager.Caller.Has(new Permission(Verb.Read, "image"), Namespaces.All);
         var state = seesAll ? manager.State.Unscoped : manager.State;
-        var needed = ImageCatalog.Needed(state).Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        var needed = ImageCatalog.NeededImages(state).Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
         IReadOnlyList<PushedImageDto> images =
         [
             .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
@@ -74,7 +74,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         ClusterFormat.Require(manager, Formats.PushedImages, "image pushes");
         var request = await RequestBody.ReadAsync(http, ClusterImageJson.Wire.ImagePushRequestDto);
-        var name = RequirePushed(request.Image);
+        var name = ParsePushedReference(request.Image);
         if (!manager.Caller.Has(new Permission(Verb.Plan, "image")))
             BuiltImages.RequirePush(manager, name);
         if (request.Layers is not { Count: <= ImageConfig.MaxLayers } layers
@@ -94,7 +94,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             // The clocks of managers differ, but a later push must win.
             TaggedAt = Math.Max(manager.Time.GetUtcNow().ToUnixTimeMilliseconds(), (latest?.Image.TaggedAt ?? 0) + 1),
             Nodes = await OnEachAsync(
-                Select(state, request.Nodes ?? []),
+                NamedOrAllNodes(state, request.Nodes ?? []),
                 node => ImageCatalog.PushSkipReason(node, name) ?? ImageCatalog.SkipReason(node, platform),
                 (node, ct) => NodesOf(manager).RequestAsync(node.Id, probe, ct), http.RequestAborted),
         };
@@ -106,7 +106,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
         ClusterFormat.Require(manager, Formats.PushedImages, "image pushes");
         StreamingBody.Allow(http);
-        var name = RequirePushed(http.Argument("image"));
+        var name = ParsePushedReference(http.Argument("image"));
         BuiltImages.RequirePush(manager, name);
         var node = Lookups.Node(manager.State, http.Argument("node"));
         var tag = PushedReference.TagOf(name);
@@ -120,7 +120,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             : await NodesOf(manager).ImportAsync(node.Id, import, http.Request.Body, ct);
         // A client that is still sending would see a broken connection instead of the error.
         await http.Request.Body.CopyToAsync(Stream.Null, ct);
-        reply = await AfterReportAsync(
+        reply = await WaitForReportAsync(
             manager, node.Id, reply,
             copies => copies.Any(copy => copy.Tag == tag && copy.Image.TaggedAt >= import.TaggedAt),
             ct);
@@ -142,7 +142,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var request = new ImageStreamRequest { Operation = ImageOperation.Untag, Image = tag };
         var results = await OnEachAsync(
             nodes, ImageCatalog.SkipReason,
-            async (node, ct) => await AfterReportAsync(
+            async (node, ct) => await WaitForReportAsync(
                 manager, node.Id, await NodesOf(manager).RequestAsync(node.Id, request, ct),
                 copies => !copies.Any(IsTagged), ct),
             http.RequestAborted);
@@ -167,12 +167,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         }
         var awaiting = ImageCatalog.AwaitingDeployment(manager.State);
         var results = await OnEachAsync(
-            Select(manager.State, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
+            NamedOrAllNodes(manager.State, http.Request.Query["node"].OfType<string>()), ImageCatalog.SkipReason,
             async (node, ct) =>
             {
-                var needed = ImageCatalog.Needed(manager.State).AddRange(awaiting);
+                var needed = ImageCatalog.NeededImages(manager.State).AddRange(awaiting);
                 var reply = await NodesOf(manager).PruneAsync(node.Id, request, needed, ct);
-                return await AfterReportAsync(
+                return await WaitForReportAsync(
                     manager, node.Id, reply,
                     copies => !copies.Any(copy => reply.Removed.Contains(copy.Image.Reference)), ct);
             },
@@ -190,7 +190,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     }
 
     /// <summary>Waits until the state shows a node's change, so that the client's next request sees it.</summary>
-    private static async Task<ImageReply> AfterReportAsync(
+    private static async Task<ImageReply> WaitForReportAsync(
         ManagerContext manager, NodeId node, ImageReply reply, Func<List<ImageCopy>, bool> isReported,
         CancellationToken ct)
     {
@@ -227,7 +227,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         Removed = reply.Removed.IsEmpty ? null : [.. reply.Removed],
     };
 
-    private static List<Node> Select(StateSnapshot state, IEnumerable<string> names) =>
+    private static List<Node> NamedOrAllNodes(StateSnapshot state, IEnumerable<string> names) =>
         names.Select(name => Lookups.Node(state, name ?? "")).DistinctBy(node => node.Id).ToList() is [_, ..] named
             ? named
             : [.. state.Nodes.Values.Where(node => !node.Status.HasLeft)];
@@ -235,7 +235,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     private static TimeSpan MinAge(HttpContext http) => TimeSpan.FromSeconds(
         (long)Math.Min(http.Number("older-than", "second") ?? 0, int.MaxValue));
 
-    private static ImageName RequirePushed(string? image) =>
+    private static ImageName ParsePushedReference(string? image) =>
         PushedReference.TryParse(image, out var name) && name.Name.Length <= MaxNameLength
             ? name
             : throw ApiException.Bad(

@@ -24,12 +24,12 @@ internal static class GeneratedTags
             return latest;
         // A service built by a 0.3 client keeps its image when another namespace builds one with the same name.
         var tag = PushedReference.TagOf(name);
-        var running = state.Services.Values.Where(service => IsGenerated(service.Spec, tag))
+        var deployedImage = state.Services.Values.Where(service => IsGeneratedTagOf(service.Spec, tag))
             .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
             .FirstOrDefault(used => PushedReference.IsPushed(used.Text));
-        if (running is null || !IsBuildOfOtherNamespace(state, tag, latest.Digest))
+        if (deployedImage is null || !IsBuildOfOtherNamespace(state, tag, latest.Digest))
             return latest;
-        return ImageCatalog.Find(state, running) ?? latest with { Digest = running.Digest };
+        return ImageCatalog.Find(state, deployedImage) ?? latest with { Digest = deployedImage.Digest };
     }
 
     /// <summary>Replaces shared tags with the namespace's private names, and pins pushed tags to digests.</summary>
@@ -93,14 +93,14 @@ internal static class GeneratedTags
             : null;
     }
 
-    private static bool IsGenerated(ServiceSpec spec, string tag) => spec.Labels.ContainsKey(StackLabels.Namespace)
+    private static bool IsGeneratedTagOf(ServiceSpec spec, string tag) => spec.Labels.ContainsKey(StackLabels.Namespace)
         && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest)
     {
         return !HasDeployed(state) && HasDeployed(state.Unscoped);
 
-        bool HasDeployed(StateSnapshot view) => view.Revisions.Values.Any(revision => IsGenerated(revision.Spec, tag)
+        bool HasDeployed(StateSnapshot view) => view.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)
             && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
     }
 

@@ -39,7 +39,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         response.Headers.CacheControl = "no-cache, no-store, must-revalidate";
         response.Headers.Pragma = "no-cache";
         response.Headers["Swarm"] = InfoMapper.PingState(context.Node.Status);
-        if (EngineOfTask(http) is { } engine)
+        if (EngineForTaskSocket(http) is { } engine)
             response.Headers["Api-Version"] =
                 ApiVersions.Text(await engine.PingAsync(NodeEngine.PingTimeout, http.RequestAborted));
         response.Headers["Builder-Version"] =
@@ -59,9 +59,9 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         if (!isClusterWide)
             nodeInfo = nodeInfo with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
         // Our CLI, which sends no User-Agent, reads this route in many commands and must not wait for the engine.
-        else if (EngineOfTask(http) is null && http.Request.Headers.UserAgent.Count > 0)
+        else if (EngineForTaskSocket(http) is null && http.Request.Headers.UserAgent.Count > 0)
             await AddCountsAsync(nodeInfo, http.RequestAborted);
-        if (!isClusterWide || EngineOfTask(http) is not { } engine)
+        if (!isClusterWide || EngineForTaskSocket(http) is not { } engine)
         {
             await Respond.JsonAsync(http, nodeInfo, WireJson.Default.InfoDto);
             return;
@@ -92,7 +92,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
 
     private async Task VersionAsync(HttpContext http)
     {
-        if (EngineOfTask(http) is not { } engine)
+        if (EngineForTaskSocket(http) is not { } engine)
         {
             await Respond.JsonAsync(http, InfoMapper.Version(context.Node.Engine), WireJson.Default.EngineVersionDto);
             return;
@@ -103,6 +103,6 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
     }
 
     /// <summary>On the API socket mounted in tasks, the engine's version is shown: tools pick features by it.</summary>
-    private NodeEngine? EngineOfTask(HttpContext http) =>
+    private NodeEngine? EngineForTaskSocket(HttpContext http) =>
         RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
 }

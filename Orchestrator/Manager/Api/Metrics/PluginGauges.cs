@@ -15,7 +15,7 @@ internal static class PluginGauges
 
         void Add(string name, string help, Func<IEnumerable<PluginReport>, long> read) => meter.CreateObservableGauge(
             name,
-            () => (context.Plugins is { } host ? host.Supervised.AddRange(host.Local) : [])
+            () => (context.Plugins is { } host ? host.ClusterPlugins.AddRange(host.Local) : [])
                 .GroupBy(report => report.Name)
                 .Select(reports => new Measurement<long>(read(reports), Label("plugin", reports.Key))),
             null, help);

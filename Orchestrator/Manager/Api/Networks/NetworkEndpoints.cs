@@ -13,7 +13,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
-/// <remarks>A request with a <see cref="HostEngine"/> is forwarded to it, unless it names a cluster network.</remarks>
+/// <remarks>A request with a <see cref="PassthroughEngine"/> is forwarded to it, unless it names a cluster network.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -35,7 +35,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task ListAsync(HttpContext http)
     {
-        if (HostEngine(http) is { } host)
+        if (PassthroughEngine(http) is { } host)
         {
             await HostNetworks.ListAsync(http, context, host);
             return;
@@ -50,7 +50,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
         // A client looks up a predefined network in swarm scope before it attaches a service to it.
         var isSwarmLookup = context.Manager is not null && scope == PredefinedNetworks.SwarmScope;
-        if (HostEngine(http) is { } host && !IsInCluster(http, name) && !isSwarmLookup)
+        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && !isSwarmLookup)
         {
             await HostNetworks.InspectAsync(http, context, host);
             return;
@@ -100,7 +100,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
             throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
                 + "or use an overlay network");
-        if (HostEngine(http) is { } host && isLocal && !IsInCluster(http, network.Name ?? ""))
+        if (PassthroughEngine(http) is { } host && isLocal && !IsInCluster(http, network.Name ?? ""))
         {
             var body = JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto)!;
             body["CheckDuplicate"] = true; // implied only from Engine 25 on
@@ -119,7 +119,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         if (!string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress)
             return network;
-        var isLocal = HostEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope;
+        var isLocal = PassthroughEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope;
         return isLocal ? network with { Driver = "bridge" } : network with { Attachable = true };
     }
 
@@ -150,7 +150,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (PredefinedNetworks.NameOf(name) is { } predefined)
             throw ApiException.Forbidden(
                 $"{predefined} is a pre-defined network and cannot be removed", ErrorCodes.PredefinedNetwork);
-        if (HostEngine(http) is { } host && !IsInCluster(http, name) && !await IsClusterCopyAsync(host, name, http))
+        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && !await BacksClusterNetworkAsync(host, name, http))
         {
             await host.ForwardAsync(http);
             return;
@@ -174,7 +174,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
 
     private async Task PruneAsync(HttpContext http)
     {
-        if (context.Node.Status.Role == LocalNodeRole.Inactive && HostEngine(http) is { } host)
+        if (context.Node.Status.Role == LocalNodeRole.Inactive && PassthroughEngine(http) is { } host)
         {
             await host.ForwardAsync(http);
             return;
@@ -187,7 +187,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (nodes.Count == 0 && (context.Node.Status.Role != LocalNodeRole.Worker || engines.IsEmpty))
             removed = await NetworkWrites.PruneAsync(context.RequireManager(http), filter.Matches, http.RequestAborted);
         foreach (var engine in engines)
-            removed = removed.AddRange(await new EnginePrune(http, context, engine).NetworksAsync(filter));
+            removed = removed.AddRange(await new EnginePrune(http, context, engine).PruneNetworksAsync(filter));
         await Respond.JsonAsync(http, new NetworkPruneResponseDto { NetworksDeleted = Wire.OrNull(removed) },
             WireJson.Default.NetworkPruneResponseDto);
     }
@@ -215,7 +215,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     }
 
     /// <summary>This host's engine on a non-manager, or for the API socket mounted in tasks; otherwise null.</summary>
-    private NodeEngine? HostEngine(HttpContext http) =>
+    private NodeEngine? PassthroughEngine(HttpContext http) =>
         MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
 
     private ILocalNetworks? LocalNetworks(HttpContext http) => MayUseEngine(http) ? context.Node.Networks : null;
@@ -228,7 +228,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;
 
     /// <summary>Whether the engine's network of that name implements a cluster network.</summary>
-    private static async Task<bool> IsClusterCopyAsync(NodeEngine engine, string name, HttpContext http) =>
+    private static async Task<bool> BacksClusterNetworkAsync(NodeEngine engine, string name, HttpContext http) =>
         (await engine.ListNetworksAsync(http.RequestAborted)).Any(
             network => network.ClusterId.Length > 0 && network.IsNamed(name));
 }

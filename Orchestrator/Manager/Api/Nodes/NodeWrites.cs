@@ -56,7 +56,7 @@ internal static class NodeWrites
         manager.CommitAsync(state =>
         {
             var node = Lookups.Node(state, name);
-            var removal = Removal(state, node, manager.Time.GetUtcNow());
+            var removal = RemovalChanges(state, node, manager.Time.GetUtcNow());
             var group = manager.Group.Status;
             if (group.MemberOf(node.Id) is not null)
             {
@@ -77,7 +77,7 @@ internal static class NodeWrites
             if (state.Node(id) is not { } node)
                 return [];
             DeadNode.RequireDown(node);
-            var (group, removal) = (manager.Group.Status, Removal(state, node, manager.Time.GetUtcNow()));
+            var (group, removal) = (manager.Group.Status, RemovalChanges(state, node, manager.Time.GetUtcNow()));
             return group.MemberOf(id) is null
                 ? removal
                 : ManagerLoss.Preconditions(state, group, node, force: false).Concat(removal);
@@ -112,7 +112,7 @@ internal static class NodeWrites
                     : ""));
     }
 
-    private static IEnumerable<Change> Removal(StateSnapshot state, Node node, DateTimeOffset now) => state
+    private static IEnumerable<Change> RemovalChanges(StateSnapshot state, Node node, DateTimeOffset now) => state
         .TasksOn(node.Id).Values
         .Where(task => !task.Status.State.IsTerminal())
         .Select(task => Change.Update(task with

@@ -22,7 +22,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     public async Task<NodeReplacementDto> CreateAsync(CancellationToken ct)
     {
         _warnings.AddRange(_lost.Warnings());
-        foreach (var group in _lost.Groups(manager.Time.GetUtcNow()))
+        foreach (var group in _lost.RestoreGroups(manager.Time.GetUtcNow()))
             _planned.AddRange(await PlanAsync(group, ct));
         var node = state.Node(dead.Id);
         return new()

@@ -18,7 +18,7 @@ internal static class PluginWrites
     /// <exception cref="ApiException">the request is invalid, or the plugin could not run with the result</exception>
     public static PluginRecord Apply(PluginRecord old, PluginReport local, PluginUpdateDto request, bool enables)
     {
-        var next = enables ? old with { Enabled = true, Points = PointsOf(local) } : old;
+        var next = enables ? old with { Enabled = true, Points = ExtensionPointsToEnable(local) } : old;
         var settings = MergeSettings(old, local, request);
         next = next with
         {
@@ -58,7 +58,7 @@ internal static class PluginWrites
     public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
         { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
 
-    private static ExtensionPoints PointsOf(PluginReport local)
+    private static ExtensionPoints ExtensionPointsToEnable(PluginReport local)
     {
         var points = ManifestOf(local).Points & ~ExtensionPoints.Discovery;
         if (points == ExtensionPoints.None)

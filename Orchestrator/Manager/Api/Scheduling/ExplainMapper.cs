@@ -30,7 +30,7 @@ internal static class ExplainMapper
             [.. unready.Take(MaxFailing)],
             task => new UnreadyTaskDto { Name = state.NameOf(task), Err = task.Status.Error }),
         UnreadyTasks = unready.Count,
-        Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MaxRefusals)], closed =>
+        Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MaxRejectedShown)], closed =>
             new ClosedPortsDto
             {
                 NodeId = closed.Node.Id.Value, Name = NameOf(closed.Node), Why = closed.Reason,
@@ -121,12 +121,12 @@ internal static class ExplainMapper
             NetworkBytesPerSecond = (long)Math.Max(used.NetworkIn, used.NetworkOut),
         },
         Nodes = explanation.Nodes,
-        Fitting = explanation.Fitting,
+        Fitting = explanation.EligibleCount,
         Alike = explanation.Tied,
         Best = [.. explanation.Best.Select(Write)],
-        Refusals = [.. explanation.Refusals.Select(Write)],
+        Refusals = [.. explanation.Rejections.Select(Write)],
         LeftOut = explanation.Nodes - explanation.Best.Length
-            - explanation.Refusals.Sum(refusals => refusals.Shown.Length),
+            - explanation.Rejections.Sum(refusals => refusals.Shown.Length),
         Reason = Wire.OrNull(explanation.Reason),
     };
 
@@ -139,12 +139,12 @@ internal static class ExplainMapper
         Verdict = Write(waiting.Verdict),
     };
 
-    private static FilterRefusalsDto Write(FilterRefusals refusals) => new()
+    private static FilterRefusalsDto Write(FilterRejections refusals) => new()
     {
         Filter = refusals.Filter,
         Nodes = refusals.Nodes,
         Summary = refusals.Summary,
-        Wakes = refusals.Wakes, // the events that trigger another scheduling attempt
+        Wakes = refusals.RetryTriggers, // the events that trigger another scheduling attempt
         Shown = [.. refusals.Shown.Select(Write)],
     };
 
@@ -153,8 +153,8 @@ internal static class ExplainMapper
         var dto = new NodeVerdictDto { NodeId = verdict.Node.Id.Value, Name = NameOf(verdict.Node) };
         return verdict switch
         {
-            FittingNode fits => dto with { Fits = true, Score = Write(fits.Score) },
-            RefusingNode refuses => dto with
+            EligibleNode fits => dto with { Fits = true, Score = Write(fits.Score) },
+            RejectedNode refuses => dto with
             {
                 Filter = refuses.Filter, Detail = refuses.Detail, Remedy = refuses.Remedy,
             },
@@ -165,8 +165,8 @@ internal static class ExplainMapper
     private static NodeScoreDto Write(NodeScore score) => new()
     {
         Failures = score.Failures,
-        UnmetWishes = score.UnmetSoftCount,
-        TasksInBranches = Wire.ListOrNull(score.TasksInBranches, tasks => tasks), // per topology domain
+        UnmetWishes = score.UnmetSoftConstraints,
+        TasksInBranches = Wire.ListOrNull(score.TasksInDomains, tasks => tasks), // per topology domain
         TasksOfService = score.TasksOfService,
         ReservedPercent = score.ReservedPercent,
         Load = score.Load is not { } load ? null : new()

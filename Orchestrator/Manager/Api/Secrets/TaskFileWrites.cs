@@ -77,7 +77,7 @@ internal static class TaskFileWrites
             if (users.Length == 0)
                 return all.Select(Change.Delete).Concat(retains
                     ? StackRetention.Retain(state, all, manager.Time.GetUtcNow())
-                    : StackRetention.Erase(state, file));
+                    : StackRetention.DeleteRetained(state, file));
             // False if only the earlier spec of a service refers to it, during a rolling update.
             var isCurrent = all.Any(one => inUse.ServicesOf(one).Any(user => SpecReferences.Include(user.Spec, one)));
             throw new ApiException(400, $"{kind.Name} '{file.Name}' is in use by the following "

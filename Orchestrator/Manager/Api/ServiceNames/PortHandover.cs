@@ -46,8 +46,8 @@ internal static class PortHandover
         StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, Service source, MappedPort port)
     {
         var numbered = source.IngressPorts.RemoveAll(
-            config => config.Protocol != port.Protocol || !Requests(next, config.Published, port));
-        var automatic = Requests(next, AnyNumber, port) ? AssignedPort(state, stored, source, port) : null;
+            config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
+        var automatic = Publishes(next, AnyNumber, port) ? AssignedPort(state, stored, source, port) : null;
         return automatic is null ? numbered : numbered.Add(automatic);
     }
 
@@ -60,7 +60,7 @@ internal static class PortHandover
             : null;
 
     /// <summary>Whether the Service asks to publish its port under that number, as with a nodePort.</summary>
-    private static bool Requests(ServiceNameSpec name, uint published, MappedPort port) =>
+    private static bool Publishes(ServiceNameSpec name, uint published, MappedPort port) =>
         name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
             .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
@@ -83,6 +83,6 @@ internal static class PortHandover
         // The Service requests an assigned port for the same target, and has none under its own name.
         bool NeedsPort(ServiceNameSpec spec) => !assigned.Exists(config => config.Name == spec.Name)
             && spec.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target
-                && Requests(spec, AnyNumber, mapped));
+                && Publishes(spec, AnyNumber, mapped));
     }
 }

@@ -18,8 +18,8 @@ internal static class ServiceNameWrites
         if (state.All(StoredKinds.ServiceNames).Count >= ServiceNameRules.MaxPerNamespace)
             throw ApiException.Conflict(
                 $"a namespace can have {ServiceNameRules.MaxPerNamespace} service names: remove unused ones");
-        RequireSupport(state, name.Spec);
-        return WithAddress(state, name, Change.Create);
+        RequireUpgradedCluster(state, name.Spec);
+        return SaveWithVirtualIp(state, name, Change.Create);
     }
 
     /// <inheritdoc cref="Create"/>
@@ -30,10 +30,10 @@ internal static class ServiceNameWrites
             throw ApiException.Bad("Name: a service name cannot be renamed; change DnsName, or create another");
         // Only new features are checked, so that an older node that joins later does not block other changes.
         if (!ServiceNameNeeds.Of(stored.Spec).HasFlag(ServiceNameNeeds.Of(spec)))
-            RequireSupport(state, spec);
+            RequireUpgradedCluster(state, spec);
         return ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec))
             ? []
-            : WithAddress(state, stored with { Spec = spec, Meta = stored.Meta.Touched(now) }, Change.Update);
+            : SaveWithVirtualIp(state, stored with { Spec = spec, Meta = stored.Meta.Touched(now) }, Change.Update);
     }
 
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
@@ -47,7 +47,7 @@ internal static class ServiceNameWrites
             node is { IsDown: false, Description.Networking: not null } && !node.Description.Abilities.HasFlag(needs));
     }
 
-    private static void RequireSupport(StateSnapshot state, ServiceNameSpec spec)
+    private static void RequireUpgradedCluster(StateSnapshot state, ServiceNameSpec spec)
     {
         var hasSlot = spec.Services.Any(SlotTargets.HasSlot);
         if (FindOlderNode(state, spec) is { } older)
@@ -60,16 +60,16 @@ internal static class ServiceNameWrites
             + "version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
     }
 
-    private static IEnumerable<Change> WithAddress(
+    private static IEnumerable<Change> SaveWithVirtualIp(
         StateSnapshot state, ServiceNameRecord name, Func<IStoreObject, Change> put)
     {
         var network = state.Network(name.Spec.Network)!;
         var address = name.Spec.NeedsAddress && name.Address?.Network == network.Id ? name.Address : null;
-        ImmutableArray<Change> growth = [];
+        ImmutableArray<Change> subnetGrowth = [];
         if (name.Spec.NeedsAddress && address is null
-            && !ServiceNameAddresses.TryFind(state, network, name.Id, out address, out growth))
+            && !ServiceNameAddresses.TryFind(state, network, name.Id, out address, out subnetGrowth))
             throw ApiException.Bad($"network {network.Spec.Name} ({network.Subnet}) has no address left for a "
                 + $"service name: make the name headless, or {NetworkGrowth.RemedyFor(state, network)}");
-        return [Change.Require(network), put(name with { Address = address }), .. growth];
+        return [Change.Require(network), put(name with { Address = address }), .. subnetGrowth];
     }
 }

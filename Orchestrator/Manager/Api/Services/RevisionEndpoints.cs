@@ -47,7 +47,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
         var old = Lookups.Service(manager.State, http.RouteText("id"));
         OmittedFields.Restore(body, old.Spec);
-        AutoscaleRequests.KeepCount(body, manager.State, old);
+        AutoscaleRequests.KeepReplicaCount(body, manager.State, old);
         var spec = ServiceSpecMapper.Read(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec, http.Flag("deploy"));
         var broken = ReferenceEquals(next, old)
@@ -57,7 +57,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
             SpecWarnings.Of(spec, manager.State),
             [
                 .. await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
-                .. CutoffWarnings.Of(manager.Caller, broken),
+                .. BrokenReferenceWarnings.Of(manager.Caller, broken),
             ]);
         await Respond.JsonAsync(
             http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);

@@ -101,7 +101,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var omitsPod = body.TaskTemplate?.Pod is null;
         OmittedFields.Restore(body, stored.Spec); // Docker's clients omit the fields that they do not know
-        AutoscaleRequests.KeepCount(body, before, stored);
+        AutoscaleRequests.KeepReplicaCount(body, before, stored);
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(ServiceSpecMapper.Read(body));
         var warnings = new List<string>(await ServiceWrites.UpdateAsync(

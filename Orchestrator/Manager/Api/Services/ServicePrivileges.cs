@@ -74,14 +74,14 @@ internal static class ServicePrivileges
         var old = state.Service(next.Id);
         changes = WithGuard(changes, AccountGuard(state, old, next));
         var isChecked = !manager.Caller.Has(SkipChecks);
-        var lacked = isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
-        var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
+        var callerRestrictions = isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var restrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
         // Once access control is set up, even the write of an unchecked caller must not give a sharer new access.
         var hasChecks = isChecked || state.Access is not null;
         if (hasChecks && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
         {
-            RequireControlOfBoth(manager, state, old, next, imposed: restrictions & lacked);
-            changes = WithGuard(changes, AdmitSharing(manager, state, old, next, lacked));
+            RequireControlOfBoth(manager, state, old, next, imposed: restrictions & callerRestrictions);
+            changes = WithGuard(changes, AdmitSharing(manager, state, old, next, callerRestrictions));
         }
         return restrictions == next.Spec.Restrictions
             ? changes
@@ -107,14 +107,14 @@ internal static class ServicePrivileges
     /// <summary>Denies new access to untrusted sharers. No guard can require that a sharer or source is absent, so
     /// racing writes are serialized by updating the access settings. Returns that update; null if unneeded.</summary>
     private static Change? AdmitSharing(
-        ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions lacked)
+        ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions callerRestrictions)
     {
         if (state.Access is not { } access)
             return null;
         var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
         if (gainsAccess)
             RequireTrustedSharers(manager.Caller, state, next);
-        return gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)) ? Change.Update(access) : null;
+        return gainsAccess || (callerRestrictions != HostRestrictions.None && AddsSource(old, next)) ? Change.Update(access) : null;
     }
 
     /// <returns>a precondition that the service account stays unchanged; null without an account</returns>
@@ -133,7 +133,7 @@ internal static class ServicePrivileges
     /// <summary>Fast path: most new services need no permission and share nothing.</summary>
     private static bool IsUnprivileged(StateSnapshot state, Service created, int? apiPort) =>
         ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
-        && !state.Claims.StartingWith(Claim.OnSource(created.Namespace, created.Spec.Name)).Any()
+        && !state.Claims.StartingWith(Claim.OnSharedService(created.Namespace, created.Spec.Name)).Any()
         && !HostNeeds.Of(created.Spec, state, apiPort).Any();
 
     /// <summary>The write links a restricted sharer to a source in a way that concurrent writers cannot see.</summary>

@@ -28,7 +28,7 @@ internal static class ServiceWrites
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
         ManagerContext manager, ServiceSpec spec, string registryAuth, CancellationToken ct)
     {
-        var service = New(manager, spec, registryAuth);
+        var service = NewService(manager, spec, registryAuth);
         return (service.Id, await manager.CommitAsync(state => CreateChanges(state, service), ct));
     }
 
@@ -36,7 +36,7 @@ internal static class ServiceWrites
     public static (PlacementPlan Plan, ImmutableArray<Change> Changes) Plan(
         ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
-        var service = New(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
+        var service = NewService(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
         var transaction = Transaction.Of([.. CreateChanges(manager.State, service)]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent);
@@ -47,7 +47,7 @@ internal static class ServiceWrites
             transaction.Changes);
     }
 
-    private static Service New(ManagerContext manager, ServiceSpec spec, string registryAuth)
+    private static Service NewService(ManagerContext manager, ServiceSpec spec, string registryAuth)
     {
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
@@ -76,7 +76,7 @@ internal static class ServiceWrites
     /// <summary>Rejects features that need a newer state format (cluster version) than all managers support.</summary>
     private static void RequireFormat(ManagerContext manager, ServiceSpec spec)
     {
-        if (PodFeatures.FirstOf(spec.Template) is { } feature)
+        if (PodFeatures.FirstUsedBy(spec.Template) is { } feature)
             ClusterFormat.Require(manager, Formats.Pods, feature);
         if (spec.Mode.Kind != ModeKind.Replicated)
             ClusterFormat.Require(manager, Formats.Lifecycle, "global services and jobs");
@@ -103,7 +103,7 @@ internal static class ServiceWrites
     {
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        service = PullCredentials.WithCopy(state, service);
+        service = PullCredentials.WithLegacyLoginCopy(state, service);
         if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
             throw AllocationError(state, service, problem);
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
@@ -138,7 +138,7 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         CheckUpdate(manager, spec, stored);
-        return ReplaceAsync(manager, target, (state, old) => WithNewSpec(state, old, spec, isDeployment) with
+        return CommitRevisionAsync(manager, target, (state, old) => WithNewSpec(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
@@ -172,7 +172,7 @@ internal static class ServiceWrites
                 .Select(entry => entry.Value is ServiceRevision revision
                     ? entry with { Value = revision with { Author = author } }
                     : entry);
-            return OneShots.Protect(state, old, [.. changes]); // the update waits for running migration jobs
+            return OneShots.WaitForRunning(state, old, [.. changes]); // the update waits for running migration jobs
         }, ct);
         return changed is null ? null : warnings;
     }
@@ -203,17 +203,17 @@ internal static class ServiceWrites
     public static async Task<IReadOnlyList<string>> RollBackAsync(
         ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
     {
-        string[] hazards = [];
-        var warnings = await ReplaceAsync(manager, target, (state, old) =>
+        string[] settingWarnings = [];
+        var warnings = await CommitRevisionAsync(manager, target, (state, old) =>
         {
             var before = number is { } given
                 ? StoredRevision(state, old, given).Spec
                 : Revisions.PreviousSpec(state, old)
                     ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
-            hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
-            return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
+            settingWarnings = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
+            return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
-        return [.. hazards, .. warnings];
+        return [.. settingWarnings, .. warnings];
     }
 
     /// <summary>Rolls a service back to a spec from its stack's history, or creates it again.</summary>
@@ -222,40 +222,40 @@ internal static class ServiceWrites
         ManagerContext manager, Func<StateSnapshot, ServiceSpec> specOf, string recordedAuth, CancellationToken ct)
     {
         var id = ServiceId.From(manager.Ids.Next());
-        string[] hazards = [];
+        string[] settingWarnings = [];
         var warnings = await manager.CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             RequireFormat(manager, spec);
-            hazards = [.. ExposureWarnings.Of(spec, state), .. TwoWriterWarnings.Of(spec)];
+            settingWarnings = [.. ExposureWarnings.Of(spec, state), .. TwoWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
                     state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });
             if (spec.Mode.Kind != old.Spec.Mode.Kind)
                 throw ApiException.Conflict($"service {spec.Name} had another mode, which cannot be changed: first "
                     + $"run swarmnet service rm {spec.Name}");
-            var auth = Revisions.AuthFor(spec, old);
+            var auth = Revisions.RegistryAuthFor(spec, old);
             var next = old with { Spec = spec, RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
             return UpdateChanges(state, old, next, UpdateState.RollbackStarted, Revisions.RollbackRequested, now);
         }, ct);
-        return [.. hazards, .. warnings];
+        return [.. settingWarnings, .. warnings];
     }
 
     /// <summary>Accepts the tasks updated so far, and continues the update with the rest.</summary>
     public static Task PromoteAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
-        DecideAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
+        PromoteOrAbortAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
 
     /// <summary>Cancels the update, and rolls back the tasks updated so far.</summary>
     public static Task<IReadOnlyList<string>> AbortAsync(
         ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
-        DecideAsync(manager, target, (state, service, now) =>
+        PromoteOrAbortAsync(manager, target, (state, service, now) =>
             Revisions.RollBack(state, service, Revisions.RollbackRequested, now, UpdateReason.Requested)
                 is { IsEmpty: false } back
                 ? back
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
                     + $"swarmnet service history {service.Spec.Name}"), ct);
 
-    private static Task<IReadOnlyList<string>> DecideAsync(ManagerContext manager, ServiceVersion target,
+    private static Task<IReadOnlyList<string>> PromoteOrAbortAsync(ManagerContext manager, ServiceVersion target,
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
         manager.CommitAsync(state =>
         {
@@ -273,7 +273,7 @@ internal static class ServiceWrites
         var before = manager.State;
         await manager.CommitAsync(
             state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
-        return [.. CutoffWarnings.Of(manager.Caller, ServiceRemoval.BrokenDependents(before, name))];
+        return [.. BrokenReferenceWarnings.Of(manager.Caller, ServiceRemoval.BrokenDependents(before, name))];
     }
 
     private static Service WithNewSpec(StateSnapshot state, Service old, ServiceSpec spec, bool isDeployment)
@@ -313,7 +313,7 @@ internal static class ServiceWrites
 
     /// <summary>Stores the changed service as its next revision, if the caller's version is still current.</summary>
     /// <remarks>Only the concurrent cleanup of a revision causes a retry.</remarks>
-    private static Task<IReadOnlyList<string>> ReplaceAsync(
+    private static Task<IReadOnlyList<string>> CommitRevisionAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
         UpdateState phase, string message, bool isDeployment, CancellationToken ct) =>
         manager.CommitAsync(state =>
@@ -326,7 +326,7 @@ internal static class ServiceWrites
             // The update waits for a running migration job, unless it is forced. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
-            return awaitsJob ? OneShots.Protect(state, old, [.. changes]) : changes;
+            return awaitsJob ? OneShots.WaitForRunning(state, old, [.. changes]) : changes;
         }, ct);
 }
 

@@ -27,7 +27,7 @@ internal static class DeploymentMapper
             DeploymentState.Superseded => new()
             {
                 State = DeploymentStatusDto.Superseded, Successor = deployment.Successor,
-                Message = Describe(context.State, revision.Stack, deployment.Successor!.Value),
+                Message = DescribeSuccessor(context.State, revision.Stack, deployment.Successor!.Value),
             },
         };
     }
@@ -36,14 +36,14 @@ internal static class DeploymentMapper
     public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);
-        var last = history.LastSucceeded;
-        var deployed = last is not null && history.HasFailed(history.Newest!)
+        var lastSucceeded = history.LastSucceeded;
+        var deployed = lastSucceeded is not null && history.HasFailed(history.Newest!)
             ? []
             : history.Record(new() { Stack = stack }).Services; // the stack's current services
         var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
         return
         [
-            .. from service in (last?.Services ?? []).UnionBy(deployed, item => item.Spec.Name)
+            .. from service in (lastSucceeded?.Services ?? []).UnionBy(deployed, item => item.Spec.Name)
                let image = DeployedImages.Of(service)
                let current = state.ServiceNamed(service.Spec.Name)?.Spec.Template.Container.Image
                select new DeployedImageDto
@@ -53,7 +53,7 @@ internal static class DeploymentMapper
                    Image = image,
                    Platforms = ServiceSpecMapper.Write(service.Spec).TaskTemplate?.Placement?.Platforms,
                    Built = built.Contains(image) || PrivateImages.OwnerOf(image) is not null,
-                   Revision = current is null || current == image ? null : last?.Number,
+                   Revision = current is null || current == image ? null : lastSucceeded?.Number,
                },
         ];
     }
@@ -65,7 +65,7 @@ internal static class DeploymentMapper
         Message = Wire.OrNull(status.Reason),
     };
 
-    private static string Describe(StateSnapshot state, string stack, ulong number)
+    private static string DescribeSuccessor(StateSnapshot state, string stack, ulong number)
     {
         var successor = new StackRevisions(state, stack).All.FirstOrDefault(item => item.Number == number);
         var kind = successor switch

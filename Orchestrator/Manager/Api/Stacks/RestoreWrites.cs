@@ -105,9 +105,9 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
     {
         var kind = file.IsSecret ? FileKind.Secret : FileKind.Config;
         var target = new RollbackTarget(manager.State, revision);
-        var current = target.Current(file);
+        var current = target.CurrentVersionOf(file);
         RequireToWrite(kind.Name, file.Name, current);
-        var content = target.Content(file)
+        var content = target.RecordedVersionOf(file)
             ?? throw ApiException.Missing($"version {file.Number} of {kind.Name} {file.Name} was removed");
         if (current is not null)
         {

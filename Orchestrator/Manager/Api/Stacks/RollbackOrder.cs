@@ -27,7 +27,7 @@ internal static class RollbackOrder
     public static async Task<StackRollbackDto> SubmitAsync(
         ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, CancellationToken ct)
     {
-        for (var attempt = 0; attempt < Proposals.Attempts; attempt++)
+        for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
             var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
             var target = find(commit.Scratch.Manager.State);
@@ -65,13 +65,13 @@ internal static class RollbackOrder
         Dictionary<int, IReadOnlyList<string>> warnings, CancellationToken ct)
     {
         var state = scratch.Manager.State;
-        var plan = new RollbackPlan(state, revision).Write();
+        var plan = new RollbackPlan(state, revision).Build();
         var specs = revision.Services.ToDictionary(service => service.Spec.Name, service => service.Spec);
         var early = EarlyRemovals(state, plan, specs);
         var changes = plan.Changes.OrderByDescending(early.Contains).ToList();
         var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
-        var search = new WriteOrder(scratch, writes) { ReleasesRoutes = scratch.Manager.IsSubmission };
+        var search = new WriteOrder(scratch, writes) { MayTakeOverRoutes = scratch.Manager.IsSubmission };
         if (await search.FindAsync(ct) is { } order)
             return new(plan with { Changes = [.. order.Select(index => changes[index])] }, changes, writes, search);
 
@@ -99,7 +99,7 @@ internal static class RollbackOrder
     {
         var restored = plan.Changes.Where(IsRestoredService)
             .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name]));
-        var handover = new WriterHandover<ServiceSpec>(restored, Pruning.DataOf);
+        var handover = new WriterHandover<ServiceSpec>(restored, Pruning.WritableSourcesOf);
         return plan.Changes.Where(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Remove }
             && handover.Replaces(state.ServiceNamed(change.Name)?.Spec)).ToList();
     }

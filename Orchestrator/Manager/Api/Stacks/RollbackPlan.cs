@@ -20,7 +20,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     private readonly HashSet<FileId> _restoredFiles = [];
 
     /// <exception cref="ApiException">the revision needs data that a user has removed</exception>
-    public StackRollbackDto Write()
+    public StackRollbackDto Build()
     {
         var services = InStartOrder(revision.Services.Where(service => !_target.IsSkipped(service.Spec)));
         WarnAboutSkippedJobs();
@@ -47,7 +47,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         foreach (var network in revision.Networks.Select(network => network.Spec))
             if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack // not an external network
                 && state.NetworkNamed(network.Name) is null)
-                Restore(StackChangeDto.Network, network.Name, current: null);
+                AddCreateOrUpdate(StackChangeDto.Network, network.Name, current: null);
     }
 
     private void AddServiceNames()
@@ -56,7 +56,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         {
             var current = state.Named(StoredKinds.ServiceNames, name.Name);
             if (current is null || !Canonical.Same(current.Spec, _target.Resolve(name)))
-                Restore(StackChangeDto.ServiceName, name.Name, current);
+                AddCreateOrUpdate(StackChangeDto.ServiceName, name.Name, current);
         }
     }
 
@@ -100,7 +100,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 
     private void WarnAboutSkippedJobs()
     {
-        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsSkippedJob))
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsSkippedMigration))
             if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
                 _warnings.Add($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
                     + "its earlier version, deploy the earlier files");
@@ -112,8 +112,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 
     private void AddFile(RecordedFile file, List<RecordedService> services)
     {
-        var (kind, current) = (RollbackTarget.KindOf(file), _target.Current(file));
-        if (_target.Content(file) is not { } content) // the revision's version of the file was removed
+        var (kind, current) = (RollbackTarget.KindOf(file), _target.CurrentVersionOf(file));
+        if (_target.RecordedVersionOf(file) is not { } content) // the revision's version of the file was removed
         {
             if (current is not null)
                 _warnings.Add($"{kind} {file.Name} keeps its present content: that of revision {revision.Number} was "
@@ -130,10 +130,10 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 return;
             }
             _restoredFiles.Add(file.Id);
-            Restore(kind, file.Name, current);
+            AddCreateOrUpdate(kind, file.Name, current);
         }
         else if (_objects.Owns(current) && !current.Labels.SequenceEqual(file.Labels)) // only the labels differ
-            Restore(kind, file.Name, current);
+            AddCreateOrUpdate(kind, file.Name, current);
     }
 
     private void AddService(RecordedService recorded)
@@ -143,8 +143,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         if (current is not null && !hasFailed && StackObjects.AreSame(current.Spec, _target.Resolve(spec))
             && !SpecReferences.FilesOf(spec).Any(file => _restoredFiles.Contains(file.Id)))
             return;
-        Restore(StackChangeDto.Service, spec.Name, current);
-        foreach (var source in Pruning.DataOf(current?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
+        AddCreateOrUpdate(StackChangeDto.Service, spec.Name, current);
+        foreach (var source in Pruning.WritableSourcesOf(current?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
     }
@@ -160,12 +160,12 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             var current =
                 state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, volume));
             if (current is null)
-                Restore(StackChangeDto.BackupPolicy, volume, current);
+                AddCreateOrUpdate(StackChangeDto.BackupPolicy, volume, current);
             else if (current.Stack != revision.Stack)
                 _warnings.Add($"the backup policy of volume {volume} is kept: it no longer belongs to the stack");
             else if (!Canonical.Same(RecordedBackupPolicy.Of(current), _target.Resolve(recorded)))
             {
-                Restore(StackChangeDto.BackupPolicy, volume, current);
+                AddCreateOrUpdate(StackChangeDto.BackupPolicy, volume, current);
                 var next = recorded.Settings.Repository;
                 if (AdviceFor(current).MovedTo(next.Location, next.PasswordSecret) is { } moved)
                     _warnings.Add(moved);
@@ -200,7 +200,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
                 + $"swarmnet stack history -n {ns} {revision.Stack}");
     }
 
-    private void Restore(string kind, string name, IStoreObject? current) => _changes.Add(new()
+    private void AddCreateOrUpdate(string kind, string name, IStoreObject? current) => _changes.Add(new()
     {
         Kind = kind, Name = name, Action = current is null ? StackChangeDto.Create : StackChangeDto.Update,
     });

@@ -22,7 +22,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     [
         .. revision.Services.SelectMany(service => new[] { service.Spec, state.ServiceNamed(service.Spec.Name)?.Spec })
             .OfType<ServiceSpec>().SelectMany(spec => ServiceOptions.DependsOn.Of(spec))
-            .Where(after => after.Condition == StartCondition.Completed).Select(after => after.Service),
+            .Where(dependency => dependency.Condition == StartCondition.Completed).Select(dependency => dependency.Service),
     ];
 
     public static string KindOf(RecordedFile file) => file.IsSecret ? StackChangeDto.Secret : StackChangeDto.Config;
@@ -32,10 +32,10 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
 
     /// <summary>Skips a migration (a job that services wait for): an old one often fails on a newer schema, or reverts
     /// it. It runs if its revision failed, as it may never have run, or if it replaces a pending version.</summary>
-    public bool IsSkippedJob(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
+    public bool IsSkippedMigration(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
         && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !HasPendingVersion(recorded);
 
-    public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsSkippedJob(recorded);
+    public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsSkippedMigration(recorded);
 
     /// <summary>Version 0.3 stored a Helm hook as a plain Kubernetes Job, so any removed Job may be one.</summary>
     public bool MayBeHook(ServiceSpec recorded)
@@ -48,11 +48,11 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             && !ServiceOptions.Schedule.IsSet(recorded);
     }
 
-    public TaskFile? Current(RecordedFile file) => Named(file.Name, file.IsSecret);
+    public TaskFile? CurrentVersionOf(RecordedFile file) => Named(file.Name, file.IsSecret);
 
     /// <returns>the recorded version; null if a user has removed it</returns>
-    public TaskFile? Content(RecordedFile file) =>
-        FileVersions.Find(state, file.Id) ?? StackRetention.Pruned(state, revision.Stack, file.Id)?.File;
+    public TaskFile? RecordedVersionOf(RecordedFile file) =>
+        FileVersions.Find(state, file.Id) ?? StackRetention.FindRetained(state, revision.Stack, file.Id)?.File;
 
     public static bool HaveSameContent(TaskFile one, TaskFile other) => one.IsTemplate == other.IsTemplate
         && one.Data.Span.SequenceEqual(other.Data.Span)
@@ -103,12 +103,12 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     private ImmutableSortedDictionary<string, string> WithoutUnmetDependencies(ServiceSpec spec)
     {
         var awaited = ServiceOptions.DependsOn.Of(spec);
-        var kept = awaited.RemoveAll(after => after.Condition == StartCondition.Completed
-            && !HasCompleted(after.Service) && IsSkippedByName(after.Service));
+        var kept = awaited.RemoveAll(dependency => dependency.Condition == StartCondition.Completed
+            && !HasCompleted(dependency.Service) && IsSkippedByName(dependency.Service));
         if (kept.Length == awaited.Length)
             return spec.Labels;
         var label = ServiceOptions.DependsOn.Label;
-        var text = string.Join(',', kept.Select(after => $"{after.Service}:{StartOrder.NameOf(after.Condition)}"));
+        var text = string.Join(',', kept.Select(dependency => $"{dependency.Service}:{StartOrder.NameOf(dependency.Condition)}"));
         return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
 
         bool HasCompleted(string name) =>

@@ -25,16 +25,16 @@ internal sealed class StackEndpoints(ApiContext context)
         routes.MapGet($"{Path}/deployment", ShowDeploymentAsync).Requires(Verb.Read, "service");
         routes.MapGet($"{Path}/images", ListImagesAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Path}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
-        routes.MapPost($"{Path}/begin", http => RecordAsync(http, begins: true)).Requires(Verb.Update, "service");
-        routes.MapPost($"{Path}/finish", http => RecordAsync(http, begins: false)).Requires(Verb.Update, "service");
+        routes.MapPost($"{Path}/begin", http => BeginOrFinishRevisionAsync(http, begins: true)).Requires(Verb.Update, "service");
+        routes.MapPost($"{Path}/finish", http => BeginOrFinishRevisionAsync(http, begins: false)).Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/plan-rollback", PlanAsync).OnlyReads().Requires(Verb.Rollback, "service");
-        routes.MapPost($"{Path}/restore", RestoreAsync).Requires(Verb.Rollback, "service");
-        routes.MapGet("/swarmnet/v1/services/{id}/ignored-host-access", IgnoredAsync).Requires(Verb.Read, "service");
+        routes.MapPost($"{Path}/restore", RestoreObjectAsync).Requires(Verb.Rollback, "service");
+        routes.MapGet("/swarmnet/v1/services/{id}/ignored-host-access", ShowIgnoredHostAccessAsync).Requires(Verb.Read, "service");
     }
 
     private Task ListAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         var state = WithSyncedHistory(manager, stack);
         return Respond.JsonAsync(
             http, StackRevisionMapper.Write(state, HistoryOf(state, stack)),
@@ -43,7 +43,7 @@ internal sealed class StackEndpoints(ApiContext context)
 
     private Task ShowDeploymentAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         var number = http.Number("revision", "revision") ?? throw ApiException.Bad("revision: a number is required");
         var reconcile = ContextOf(manager, manager.State);
         var revision = new StackRevisions(reconcile.State, stack).All
@@ -55,7 +55,7 @@ internal sealed class StackEndpoints(ApiContext context)
 
     private Task ListImagesAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         return Respond.JsonAsync(
             http, DeploymentMapper.ImagesOf(WithSyncedHistory(manager, stack), stack),
             DeploymentJson.Wire.IReadOnlyListDeployedImageDto);
@@ -63,16 +63,16 @@ internal sealed class StackEndpoints(ApiContext context)
 
     private async Task RollBackAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         var number = http.Number("to", "revision");
         var result = await RollbackOrder.SubmitAsync(
-            manager, stack, state => Find(state, stack, number), http.RequestAborted);
+            manager, stack, state => RequireRevision(state, stack, number), http.RequestAborted);
         await Respond.JsonAsync(http, result, StackHistoryJson.Wire.StackRollbackDto);
     }
 
     private async Task RemoveAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         await manager.CommitAsync(
             state => new StackObjects(state, stack).Services.Any()
                 ? throw ApiException.Conflict($"stack {stack} still has services", ErrorCodes.InUse)
@@ -82,9 +82,9 @@ internal sealed class StackEndpoints(ApiContext context)
     }
 
     /// <summary>Opens or finishes the revision of a client that sends its changes one by one.</summary>
-    private async Task RecordAsync(HttpContext http, bool begins)
+    private async Task BeginOrFinishRevisionAsync(HttpContext http, bool begins)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         var rollback = http.Number("rollback", "revision")
             ?? throw ApiException.Bad("rollback: a revision number is required, or 0 for a deployment");
         var request = new StackRevision
@@ -108,7 +108,7 @@ internal sealed class StackEndpoints(ApiContext context)
         await manager.CommitAsync(state =>
         {
             if (begins && request.RollbackTo is not null)
-                Find(state, stack, request.RollbackTo); // throws if the revision does not exist
+                RequireRevision(state, stack, request.RollbackTo); // throws if the revision does not exist
             var history = new StackRevisions(state, stack);
             return begins ? history.Begin(request) : history.Finish(request);
         }, http.RequestAborted);
@@ -117,25 +117,25 @@ internal sealed class StackEndpoints(ApiContext context)
 
     private async Task PlanAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
-        var revision = Find(WithSyncedHistory(manager, stack), stack, http.Number("to", "revision"));
+        var (manager, stack) = ResolveStack(http);
+        var revision = RequireRevision(WithSyncedHistory(manager, stack), stack, http.Number("to", "revision"));
         var plan = await RollbackOrder.PlanAsync(manager, revision, http.RequestAborted);
         await Respond.JsonAsync(http, plan, StackHistoryJson.Wire.StackRollbackDto);
     }
 
-    private async Task RestoreAsync(HttpContext http)
+    private async Task RestoreObjectAsync(HttpContext http)
     {
-        var (manager, stack) = Target(http);
+        var (manager, stack) = ResolveStack(http);
         var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
         var (kind, name) = (http.Argument("kind"), http.Argument("name"));
         manager.Audit?.Name = $"{name} ({kind} of stack {stack})";
-        var writes = new RestoreWrites(manager, Find(manager.State, stack, number));
+        var writes = new RestoreWrites(manager, RequireRevision(manager.State, stack, number));
         var warnings = await writes.RestoreAsync(kind, name, http.RequestAborted);
         await Respond.JsonAsync(
             http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
     }
 
-    private Task IgnoredAsync(HttpContext http)
+    private Task ShowIgnoredHostAccessAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
@@ -154,7 +154,7 @@ internal sealed class StackEndpoints(ApiContext context)
             StackHistoryJson.Wire.IgnoredHostAccessDto);
     }
 
-    private (ManagerContext Manager, string Stack) Target(HttpContext http)
+    private (ManagerContext Manager, string Stack) ResolveStack(HttpContext http)
     {
         var (manager, stack) = (context.RequireManager(http), http.RouteText("id"));
         manager.Audit?.Name = $"{stack} (stack)";
@@ -179,11 +179,11 @@ internal sealed class StackEndpoints(ApiContext context)
     }
 
     /// <param name="number">null for the default target of a rollback</param>
-    private static StackRevision Find(StateSnapshot state, string stack, ulong? number)
+    private static StackRevision RequireRevision(StateSnapshot state, string stack, ulong? number)
     {
         var history = HistoryOf(state, stack);
         var hint = $"see swarmnet stack history {stack}";
-        number ??= history.Previous
+        number ??= history.DefaultRollbackTarget
             ?? throw ApiException.Bad($"stack {stack} has no earlier successful revision: {hint}");
         return history.All.FirstOrDefault(revision => revision.Number == number && !revision.IsOpen)
             ?? throw ApiException.Missing($"stack {stack} has no stored revision {number}: {hint}");

@@ -18,11 +18,11 @@ internal static class TaskTargets
         WithContainer(state, [.. Candidates(state, text)], container)
             // A task stays in Starting until it is healthy, which is when users most want to look inside.
             .Where(task => task is { NodeId: not null, Status.State: TaskState.Starting or TaskState.Running }
-                || (!task.Status.State.IsTerminal() && Runs(task, container)))
+                || (!task.Status.State.IsTerminal() && IsContainerRunning(task, container)))
             // False sorts first: prefer a node that is up, a task that is not stopping, and a running container.
             .OrderBy(task => NodeOf(state, task)?.IsDown != false)
             .ThenBy(task => task.Desired > TaskState.Complete)
-            .ThenBy(task => !Runs(task, container))
+            .ThenBy(task => !IsContainerRunning(task, container))
             .ThenBy(task => task.Status.CurrentState != TaskState.Running)
             .ThenBy(task => task.Slot)
             .ThenBy(task => task.Key, StringComparer.Ordinal)
@@ -61,7 +61,7 @@ internal static class TaskTargets
         return tasks.Where(task => ContainerChoice.Has(state, task, name));
     }
 
-    private static bool Runs(ServiceTask task, string container) =>
+    private static bool IsContainerRunning(ServiceTask task, string container) =>
         task.Status.Containers.Any(one => one.Name == container && one.State == PodContainerState.Running);
 
     /// <summary>Tries exact names first: a task, a service, a slot or node, an ordinal; then an ID prefix.</summary>
@@ -95,11 +95,11 @@ internal static class TaskTargets
         if (dash <= 0
             || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var ordinal))
             return null;
-        var stem = text[..dash];
-        var services = state.ServiceNamed(stem) is { } named
+        var baseName = text[..dash];
+        var services = state.ServiceNamed(baseName) is { } named
             && named.Spec.Template.Container.Hostname.EndsWith(OrdinalSuffix, StringComparison.Ordinal)
             ? [named]
-            : state.Services.Values.Where(one => one.Spec.Template.Container.Hostname == stem + OrdinalSuffix).ToList();
+            : state.Services.Values.Where(one => one.Spec.Template.Container.Hostname == baseName + OrdinalSuffix).ToList();
         return services switch
         {
             [] => null,

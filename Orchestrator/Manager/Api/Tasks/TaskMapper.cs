@@ -85,13 +85,13 @@ internal sealed class TaskMapper(StateSnapshot state)
     };
 
     /// <summary>Why the task is waiting, has failed, or is about to be stopped; empty if there is no problem.</summary>
-    public string Problem(ServiceTask task) => OtherProblem(task) ?? CrashLoop(task);
+    public string Problem(ServiceTask task) => ProblemExceptCrashLoop(task) ?? CrashLoop(task);
 
     /// <summary>Whether the task's <see cref="Problem"/> is a crash loop.</summary>
-    public bool IsInCrashLoop(ServiceTask task) => CrashLoop(task).Length > 0 && OtherProblem(task) is null;
+    public bool IsInCrashLoop(ServiceTask task) => CrashLoop(task).Length > 0 && ProblemExceptCrashLoop(task) is null;
 
     /// <summary>The first of: an error, a reason not to start, a reason to stop, and any other delay.</summary>
-    private string? OtherProblem(ServiceTask task)
+    private string? ProblemExceptCrashLoop(ServiceTask task)
     {
         if (PodIdentity.ReasonToWait(state, task) is { } lost) // an earlier pod of its StatefulSet ordinal may run
             return lost;
@@ -99,7 +99,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             return task.Status.Error;
         var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason; // for a volume operation
         return StartOrder(task) ?? task.Eviction?.Reason ?? suspended
-            ?? NewerFiles(task) ?? NodeDown(task) ?? Predecessor(task);
+            ?? RotatedSecretsOrConfigs(task) ?? NodeDown(task) ?? WaitForOtherWriter(task);
     }
 
     /// <summary>Why the task waits for a dependency (Compose's depends_on) or for a replica before it.</summary>
@@ -136,7 +136,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             : null;
 
     /// <summary>Why the task waits for a writer of its mount. Not within a slot: the task list shows that.</summary>
-    private string? Predecessor(ServiceTask task)
+    private string? WaitForOtherWriter(ServiceTask task)
     {
         if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }
             || !WritableMounts.NeedSingleWriter(
@@ -154,7 +154,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     }
 
     /// <summary>The new secret and config versions that caused the task's replacement; otherwise null.</summary>
-    private string? NewerFiles(ServiceTask task)
+    private string? RotatedSecretsOrConfigs(ServiceTask task)
     {
         if (task.Desired <= TaskState.Complete || SpecReferences.FilesOf(state.SpecOf(task)).IsEmpty)
             return null;

@@ -77,18 +77,18 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         try
         {
             foreach (var feed in feeds.Values)
-                feed.Work = ReadNodeAsync(feed, request, feed.Past.Writer, ct);
+                feed.ReadLoop = ReadNodeAsync(feed, request, feed.Past.Writer, ct);
             while (request.Follow)
             {
                 await Task.Delay(RetryInterval, manager.Time, ct);
                 await ReconnectAsync(feeds, ct);
             }
-            await Task.WhenAll(feeds.Values.Select(feed => feed.Work));
+            await Task.WhenAll(feeds.Values.Select(feed => feed.ReadLoop));
         }
         finally
         {
             await lifetime.CancelAsync();
-            await Task.WhenAll(feeds.Values.Select(feed => feed.Work))
+            await Task.WhenAll(feeds.Values.Select(feed => feed.ReadLoop))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -99,11 +99,11 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         {
             if (!feeds.TryGetValue(node.Id, out var feed))
                 feeds[node.Id] = feed = new NodeFeed(node);
-            if (!feed.Work.IsCompleted)
+            if (!feed.ReadLoop.IsCompleted)
                 continue;
-            await feed.Work; // rethrows an unexpected error
+            await feed.ReadLoop; // rethrows an unexpected error
             var since = feed.Newest?.AddTicks(1) ?? (request.Since > _startedAt ? request.Since : _startedAt);
-            feed.Work = ReadNodeAsync(feed, request with { Since = since, Tail = null }, null, ct);
+            feed.ReadLoop = ReadNodeAsync(feed, request with { Since = since, Tail = null }, null, ct);
         }
     }
 
@@ -200,7 +200,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
 
         public Channel<AccessLogLineDto> Past { get; } = Channel.CreateBounded<AccessLogLineDto>(LinesPerNode);
 
-        public Task Work { get; set; } = Task.CompletedTask;
+        public Task ReadLoop { get; set; } = Task.CompletedTask;
 
         /// <summary>The time of the newest entry received, after which a new stream continues.</summary>
         public DateTimeOffset? Newest { get; set; }

@@ -29,7 +29,7 @@ internal static class ImageVolumeWarnings
         var paths = await Task.WhenAll(changed.Select(async container =>
         {
             var auth = PullCredentials.For(manager.State, service, container.Image);
-            var declared = await ReadAsync(context, manager, container.Image, auth, limit.Token);
+            var declared = await ReadDeclaredVolumesAsync(context, manager, container.Image, auth, limit.Token);
             return ImageVolumes.Uncovered(container, declared);
         }));
         return paths.SelectMany(each => each).Distinct().Select(path => ImageVolumes.Warning(spec, path));
@@ -45,7 +45,7 @@ internal static class ImageVolumeWarnings
     private static IEnumerable<string> TargetsOf(ContainerSpec container) =>
         container.Mounts.Select(mount => mount.Target);
 
-    private static async Task<IEnumerable<string>> ReadAsync(
+    private static async Task<IEnumerable<string>> ReadDeclaredVolumesAsync(
         ApiContext context, ManagerContext manager, string image, string auth, CancellationToken ct)
     {
         if (!ImageName.TryParse(image, out var name))

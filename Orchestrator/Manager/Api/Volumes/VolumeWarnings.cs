@@ -47,17 +47,17 @@ internal static class VolumeWarnings
     {
         foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(use => use.Name))
         {
-            var previous = old?.Spec.Template.AllMounts().FirstOrDefault(
+            var oldMount = old?.Spec.Template.AllMounts().FirstOrDefault(
                 other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
-            if (WhereOptionsDiffer(state, name, mount, previous) is { } where)
+            if (WhereOptionsDiffer(state, name, mount, oldMount) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
-            if (previous is null && ExcludedHost(state, spec, name) is { } host)
+            if (oldMount is null && ExcludedHost(state, spec, name) is { } host)
                 yield return
                     $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
             var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
-            var wasShared = previous is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, previous);
+            var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
             if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
                 yield return SharingWarning(state, name, EngineNames.DisplayName(name));
         }
@@ -69,10 +69,10 @@ internal static class VolumeWarnings
                 + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
 
     /// <returns>where the volume exists with other driver options than the mount's, as "on node X"; or null</returns>
-    private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
+    private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? oldMount)
     {
         var desired = VolumeDrivers.Fingerprint(mount.Volume?.Driver); // a hash of the options; 0 without any
-        var isChanged = previous is not null && VolumeDrivers.Fingerprint(previous.Volume?.Driver) != desired;
+        var isChanged = oldMount is not null && VolumeDrivers.Fingerprint(oldMount.Volume?.Driver) != desired;
         if (desired == 0 && !isChanged)
             return null; // a mount without options accepts the volume as it is
         var hosts = state.Nodes.Values.Select(node => node.Description)
@@ -97,9 +97,9 @@ internal static class VolumeWarnings
     }
 
     private static string SharingWarning(StateSnapshot state, string key, string name) =>
-        (state.Volumes.StartingWith($"{key}/").FirstOrDefault(row => row.Value.IsBound).Value is { } bound
+        (state.Volumes.StartingWith($"{key}/").FirstOrDefault(row => row.Value.IsBound).Value is { } pinned
             && !VolumeFailover.IsClusterDefault(state)
-                ? $"volume {name} is on node {bound.Hostname}: all replicas run there and write to the same files"
+                ? $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files"
                 : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies")
         + $". For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
 }

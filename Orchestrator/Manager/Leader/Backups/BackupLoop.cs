@@ -23,7 +23,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 
     private readonly WatchLoop _loop = new("backups", context.Store, context.Time, log);
     private readonly Dictionary<string, PhaseWorker> _workers = new(StringComparer.Ordinal);
-    private long _scheduledAt;
+    private long _schedulesCheckedAt;
 
     private DateTimeOffset Now => context.Time.GetUtcNow();
 
@@ -43,20 +43,20 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 
     private async Task<NextStep> AdvanceAsync(CancellationToken ct)
     {
-        var isScheduleDue = context.Time.GetElapsedTime(_scheduledAt) >= ScheduleInterval;
-        if (isScheduleDue)
+        var checksSchedules = context.Time.GetElapsedTime(_schedulesCheckedAt) >= ScheduleInterval;
+        if (checksSchedules)
         {
-            _scheduledAt = context.Time.GetTimestamp();
+            _schedulesCheckedAt = context.Time.GetTimestamp();
             foreach (var due in BackupScheduler.Decide(context.Store.Current, Now, context.Ids.Next))
                 await _loop.TryProposeAsync(context.Proposer, due, ct);
         }
         var changes = BackupPlanner.Decide(context.Store.Current, Now, _workers.ContainsKey);
         var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
-        var hasUnfinishedRuns = await SuperviseAsync(ct);
+        var hasUnfinishedRuns = await ReconcileWorkersAsync(ct);
         if (hasAdvanced || hasUnfinishedRuns)
             return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
         // Sleep for long only if the schedules were checked in this round.
-        return new(isScheduleDue ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
+        return new(checksSchedules ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
     }
 
     private TimeSpan? IdleTime(StateSnapshot state)
@@ -69,7 +69,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
     }
 
     /// <returns>whether any run is unfinished</returns>
-    private async Task<bool> SuperviseAsync(CancellationToken ct)
+    private async Task<bool> ReconcileWorkersAsync(CancellationToken ct)
     {
         var runs = context.Store.Current.All(StoredKinds.BackupRuns);
         foreach (var (id, worker) in _workers.ToArray())

@@ -10,7 +10,7 @@ internal sealed record BackupContext(
 /// <summary>Executes one phase of a <see cref="BackupRun"/> with restic, and stores its progress and result.</summary>
 internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
 {
-    /// <summary>All attempts together take longer than <see cref="ResticStreamRequest.Lease"/>.</summary>
+    /// <summary>All attempts together take longer than <see cref="ResticStreamRequest.HeartbeatTimeout"/>.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);

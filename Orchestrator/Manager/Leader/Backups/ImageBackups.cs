@@ -17,14 +17,14 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
     private const string FileName = "image";
     private const int BufferBytes = ResticStreamRequest.MaxDataBytes;
 
-    private readonly NodeImages _nodes = new(streams, time);
+    private readonly NodeImages _nodeImages = new(streams, time);
     private readonly BackupOwners _owners = new(state.Cluster!);
 
     /// <summary>Saves the images of the current services that this cluster has not saved yet.</summary>
     /// <returns>a warning; empty if all are in the repository</returns>
     public async Task<string> SaveAsync(CancellationToken ct)
     {
-        var images = ImageCatalog.Current(state).DistinctBy(SnapshotNames.ImageTag).ToList();
+        var images = ImageCatalog.CurrentImages(state).DistinctBy(SnapshotNames.ImageTag).ToList();
         if (images.Count == 0)
             return "";
         var listing = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
@@ -40,12 +40,12 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
     /// <returns>a warning; empty on success</returns>
     public async Task<string> PruneAsync(IEnumerable<ResticSnapshot> kept, CancellationToken ct)
     {
-        var owned = kept.Where(_owners.IsOwn).ToList();
-        if (owned.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
+        var stateSnapshots = kept.Where(_owners.IsOwn).ToList();
+        if (stateSnapshots.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
             return ""; // a listing truncates tags, so some needed images are unknown
         var result = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
         var unneeded = result.Snapshots.Where(
-            image => _owners.IsOwn(image) && !owned.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();
+            image => _owners.IsOwn(image) && !stateSnapshots.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();
         if (unneeded.Count > 0)
             result = await RunAsync(new(streams, time), new()
             {
@@ -85,7 +85,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         async Task<ImageReply> ImportAsync()
         {
             await using var data = pipe.Reader.AsStream();
-            return await _nodes.ImportAsync(node, import, data, ct);
+            return await _nodeImages.ImportAsync(node, import, data, ct);
         }
     }
 
@@ -100,7 +100,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
             Operation = ResticOperation.BackUpStream,
             Tags = SnapshotNames.OwnerTags(state.Cluster!).Add(SnapshotNames.ImageTag(image)),
         };
-        var reply = await _nodes.ExportAsync(source.Node.Id, source.Image.Reference, async (transfer, token) =>
+        var reply = await _nodeImages.ExportAsync(source.Node.Id, source.Image.Reference, async (transfer, token) =>
         {
             var exchange = new ResticExchange(streams, time)
             {

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Leader.Backups;
 internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 {
     /// <summary>Longer than the agent's heartbeat timeout, so that restic stops before the manager gives up.</summary>
-    private static readonly TimeSpan IdleTimeout = ResticStreamRequest.Lease * 1.5;
+    private static readonly TimeSpan IdleTimeout = ResticStreamRequest.HeartbeatTimeout * 1.5;
 
     public delegate Task Sink(ReadOnlyMemory<byte> data, CancellationToken ct);
 

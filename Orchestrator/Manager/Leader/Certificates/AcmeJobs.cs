@@ -24,7 +24,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
     public IEnumerable<Task> Running => _jobs.Values.Select(job => job.Task);
 
     /// <summary>Call it before reading the state, which then has the results of the removed jobs.</summary>
-    public void Collect()
+    public void RemoveFinished()
     {
         foreach (var (host, job) in _jobs.Where(job => job.Value.Task.IsCompleted).ToArray())
         {
@@ -37,38 +37,38 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
     /// <returns>when a recheck is due next</returns>
     public async Task<DateTimeOffset?> ReconcileAsync(StateSnapshot state, CertificatePlan plan, CancellationToken ct)
     {
-        var (settings, rows) = (CertificateSources.SettingsOf(state), state.All(StoredKinds.Certificates));
+        var (settings, certs) = (CertificateSources.SettingsOf(state), state.All(StoredKinds.Certificates));
         foreach (var (host, job) in _jobs)
             if (job.SettingsVersion != settings.Meta.Version
-                || rows.GetValueOrDefault(host)?.Source != CertificateSource.Acme)
+                || certs.GetValueOrDefault(host)?.Source != CertificateSource.Acme)
                 await job.Lifetime.CancelAsync();
         if (ServedCertificates.AccountOf(state) is not { } account)
             return null;
         var (work, now) = (new AcmeWork(context, settings, account, _registration, logger), context.Now);
-        foreach (var row in plan.Orders)
+        foreach (var cert in plan.Orders)
         {
             // A name and its wildcard share a TXT record, and some providers rewrite the whole zone for each change.
-            var domain = settings.DnsDomainOf(row.Host)?.Name;
+            var domain = settings.DnsDomainOf(cert.Host)?.Name;
             if (domain is null || _jobs.Values.All(job => job.DnsDomain != domain))
-                Start(row, MaxJobs, token => OrderAsync(work, row, token), domain);
+                Start(cert, MaxJobs, token => OrderAsync(work, cert, token), domain);
         }
-        foreach (var row in plan.RenewalChecks)
-            Start(row, MaxJobsForChecks, token => work.CheckRenewalAsync(row, token));
+        foreach (var cert in plan.RenewalChecks)
+            Start(cert, MaxJobsForChecks, token => work.CheckRenewalAsync(cert, token));
         // A host that the CA could not reach is rechecked at growing intervals: a tenth of the time since the failure.
         _rechecks = plan.Unreachable.ToDictionary(
-            row => row.Host, row => _rechecks.GetValueOrDefault(row.Host, now + MinRecheck), StringComparer.Ordinal);
-        foreach (var row in plan.Unreachable.Where(row => _rechecks[row.Host] <= now))
-            if (Start(row, MaxJobsForChecks, token => work.RecheckAsync(row, token)))
-                _rechecks[row.Host] = now.AddTicks(
-                    Math.Clamp((now - row.Failure!.At).Ticks / 10, MinRecheck.Ticks, MaxRecheck.Ticks));
+            cert => cert.Host, cert => _rechecks.GetValueOrDefault(cert.Host, now + MinRecheck), StringComparer.Ordinal);
+        foreach (var cert in plan.Unreachable.Where(cert => _rechecks[cert.Host] <= now))
+            if (Start(cert, MaxJobsForChecks, token => work.RecheckAsync(cert, token)))
+                _rechecks[cert.Host] = now.AddTicks(
+                    Math.Clamp((now - cert.Failure!.At).Ticks / 10, MinRecheck.Ticks, MaxRecheck.Ticks));
         return _rechecks.Values.Where(at => at > now).Min(at => (DateTimeOffset?)at);
 
-        bool Start(DomainCertificate row, int limit, Func<CancellationToken, Task> run, string? dnsDomain = null)
+        bool Start(DomainCertificate cert, int limit, Func<CancellationToken, Task> run, string? dnsDomain = null)
         {
-            if (_jobs.Count >= limit || _jobs.ContainsKey(row.Host))
+            if (_jobs.Count >= limit || _jobs.ContainsKey(cert.Host))
                 return false;
             var token = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            _jobs[row.Host] = new Job(RunAsync(row.Host, run, token.Token), token, settings.Meta.Version, dnsDomain);
+            _jobs[cert.Host] = new Job(RunAsync(cert.Host, run, token.Token), token, settings.Meta.Version, dnsDomain);
             return true;
         }
     }
@@ -78,14 +78,14 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         foreach (var job in _jobs.Values)
             await job.Lifetime.CancelAsync();
         await Task.WhenAll(Running);
-        Collect();
+        RemoveFinished();
         _registration.Dispose();
     }
 
-    private async Task OrderAsync(AcmeWork work, DomainCertificate row, CancellationToken ct)
+    private async Task OrderAsync(AcmeWork work, DomainCertificate cert, CancellationToken ct)
     {
-        if (await work.OrderAsync(row, ct) is { } error)
-            LogFailed(logger, row.Host, error);
+        if (await work.OrderAsync(cert, ct) is { } error)
+            LogFailed(logger, cert.Host, error);
     }
 
     /// <summary>Never fails: no response of a CA may stop the daemon.</summary>

@@ -25,18 +25,18 @@ internal sealed partial class AcmeWork(
 
     /// <summary>One attempt. It ends with a stored certificate or a stored failure.</summary>
     /// <returns>the error, or null</returns>
-    public async Task<string?> OrderAsync(DomainCertificate row, CancellationToken ct)
+    public async Task<string?> OrderAsync(DomainCertificate cert, CancellationToken ct)
     {
-        var usesDns = settings.DnsDomainOf(row.Host) is not null;
+        var usesDns = settings.DnsDomainOf(cert.Host) is not null;
         if (!usesDns)
-            await WaitForGatewayAsync(row.Host, ct);
+            await WaitForGatewayAsync(cert.Host, ct);
         var timeout = usesDns ? LegoOrder.TimeLimit : AttemptTimeout;
         using var limit = new CancellationTokenSource(timeout, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         AcmeException error;
         try
         {
-            await AttemptAsync(row, either.Token);
+            await AttemptAsync(cert, linked.Token);
             return null;
         }
         catch (AcmeException e)
@@ -52,12 +52,12 @@ internal sealed partial class AcmeWork(
         }
         catch (Exception e) when (e is not ProposalException && !ct.IsCancellationRequested)
         {
-            LogUnexpected(logger, row.Host, e);
+            LogUnexpected(logger, cert.Host, e);
             error = new($"unexpected {e.GetType().Name}: see the leader's log") { IsTransient = true };
         }
         // The ACME client reports a cancellation as a timeout, but a cancelled attempt is not a failure.
         ct.ThrowIfCancellationRequested();
-        await StoreFailureAsync(row.Host, error, ct);
+        await StoreFailureAsync(cert.Host, error, ct);
         return error.Message;
     }
 
@@ -71,30 +71,30 @@ internal sealed partial class AcmeWork(
     }
 
     /// <summary>Asks the CA when to renew the certificate (ACME Renewal Information, ARI).</summary>
-    public async Task CheckRenewalAsync(DomainCertificate row, CancellationToken ct)
+    public async Task CheckRenewalAsync(DomainCertificate cert, CancellationToken ct)
     {
         AcmeResponse? response = null;
         try
         {
             using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
             using var key = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
-            if (RenewalWindows.IdOf(row.Current!) is { } id)
+            if (RenewalWindows.IdOf(cert.Current!) is { } id)
                 response = await (await OpenAsync(connection, key, ct)).ReadRenewalInfoAsync(id, ct);
         }
         catch (AcmeException)
         {
             // The certificate keeps its renewal time.
         }
-        await UpdateAsync(row.Host, stored => stored.Current != row.Current
+        await UpdateAsync(cert.Host, stored => stored.Current != cert.Current
             ? null
             : stored with { Current = RenewalWindows.Apply(stored, response, context.Random(), context.Now) }, ct);
     }
 
     /// <summary>Ends the backoff if the domain now leads to the gateway.</summary>
-    public async Task RecheckAsync(DomainCertificate row, CancellationToken ct)
+    public async Task RecheckAsync(DomainCertificate cert, CancellationToken ct)
     {
-        if (await SelfCheckAsync(row.Host, ct) is null)
-            await UpdateAsync(row.Host, stored => stored.Failure is { IsUnreachable: true } failure
+        if (await SelfCheckAsync(cert.Host, ct) is null)
+            await UpdateAsync(cert.Host, stored => stored.Failure is { IsUnreachable: true } failure
                 ? stored with { Failure = failure with { RetryAt = context.Now, IsUnreachable = false } }
                 : null, ct);
     }
@@ -104,58 +104,58 @@ internal sealed partial class AcmeWork(
         && stored.Thumbprint == account.Thumbprint ? stored : null;
 
     /// <summary>Resumes the stored order, or starts a new one.</summary>
-    private async Task AttemptAsync(DomainCertificate row, CancellationToken ct)
+    private async Task AttemptAsync(DomainCertificate cert, CancellationToken ct)
     {
-        if (CertificateSources.AcmeRefusal(settings, row.Host, row.Namespace) is { } refusal)
+        if (CertificateSources.AcmeRefusal(settings, cert.Host, cert.Namespace) is { } refusal)
             throw new AcmeException(refusal);
         using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
         using var accountKey = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
         var client = await OpenAsync(connection, accountKey, ct);
         await RegisterAsync(client, ct);
-        await (row.Order is { } order ? CompleteOrderAsync(client, row, order, ct) : StartOrderAsync(client, row, ct));
+        await (cert.Order is { } order ? CompleteOrderAsync(client, cert, order, ct) : StartOrderAsync(client, cert, ct));
     }
 
     /// <summary>The external ACME client lego solves DNS-01 challenges. Other hosts use HTTP-01.</summary>
-    private async Task StartOrderAsync(AcmeClient client, DomainCertificate row, CancellationToken ct)
+    private async Task StartOrderAsync(AcmeClient client, DomainCertificate cert, CancellationToken ct)
     {
         // ARI: the ID of the valid certificate from this CA that the order replaces.
-        var replaces = client.HasRenewalInfo && row.Current is { } old && old.Origin == settings.DirectoryUrl
+        var replaces = client.HasRenewalInfo && cert.Current is { } old && old.Origin == settings.DirectoryUrl
             && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
-        if (!await UpdateAsync(row.Host, stored => stored.Order is null && stored.Current == row.Current
-            ? CertificateRows.Attempting(stored, context.Now)
+        if (!await UpdateAsync(cert.Host, stored => stored.Order is null && stored.Current == cert.Current
+            ? CertificateRows.WithAttempt(stored, context.Now)
             : null, ct))
             return;
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        if (settings.DnsDomainOf(row.Host) is { } domain)
+        if (settings.DnsDomainOf(cert.Host) is { } domain)
         {
-            var chain = await OrderByDnsAsync(row.Host, domain, key, ct);
-            await StoreAsync(client, row, null, key.ExportPkcs8PrivateKeyPem(), chain, ct);
+            var chain = await OrderByDnsAsync(cert.Host, domain, key, ct);
+            await StoreAsync(client, cert, null, key.ExportPkcs8PrivateKeyPem(), chain, ct);
             return;
         }
         var order = new AcmeOrder
         {
             DirectoryUrl = settings.DirectoryUrl,
-            Url = await client.CreateOrderAsync(row.Host, replaces, row.Failure?.Count ?? 0, ct),
+            Url = await client.CreateOrderAsync(cert.Host, replaces, cert.Failure?.Count ?? 0, ct),
             PrivateKey = key.ExportPkcs8PrivateKeyPem(),
         };
         // An order that is not stored is never finalized, so it never yields a second certificate.
-        if (await UpdateAsync(row.Host, stored => stored.Order is null ? stored with { Order = order } : null, ct))
-            await CompleteOrderAsync(client, row, order, ct);
+        if (await UpdateAsync(cert.Host, stored => stored.Order is null ? stored with { Order = order } : null, ct))
+            await CompleteOrderAsync(client, cert, order, ct);
     }
 
     private async Task CompleteOrderAsync(
-        AcmeClient client, DomainCertificate row, AcmeOrder order, CancellationToken ct) =>
-        await StoreAsync(client, row, order, order.PrivateKey, await client.CompleteAsync(row.Host, order, ct), ct);
+        AcmeClient client, DomainCertificate cert, AcmeOrder order, CancellationToken ct) =>
+        await StoreAsync(client, cert, order, order.PrivateKey, await client.CompleteAsync(cert.Host, order, ct), ct);
 
     /// <param name="order">null for DNS-01</param>
     private Task<bool> StoreAsync(
-        AcmeClient client, DomainCertificate row, AcmeOrder? order, string key, string chain, CancellationToken ct)
+        AcmeClient client, DomainCertificate cert, AcmeOrder? order, string key, string chain, CancellationToken ct)
     {
-        var issued = Read(row.Host, key, chain) with { RenewalCheckAt = client.HasRenewalInfo ? context.Now : null };
+        var issued = ValidateChain(cert.Host, key, chain) with { RenewalCheckAt = client.HasRenewalInfo ? context.Now : null };
         // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
-        return UpdateAsync(row.Host, stored =>
-            (stored.Order == order || (stored.Order is null && stored.Current == row.Current))
-            && CertificateSources.DnsRefusal(settings, row.Host, stored.Namespace) is null
+        return UpdateAsync(cert.Host, stored =>
+            (stored.Order == order || (stored.Order is null && stored.Current == cert.Current))
+            && CertificateSources.DnsRefusal(settings, cert.Host, stored.Namespace) is null
                 ? CertificateRows.Issued(stored, issued)
                 : null, ct);
     }
@@ -206,7 +206,7 @@ internal sealed partial class AcmeWork(
         }
     }
 
-    private IssuedCertificate Read(string host, string key, string chain)
+    private IssuedCertificate ValidateChain(string host, string key, string chain)
     {
         var now = context.Now;
         if (chain.Length > MaxChainLength || PemBundle.ParseText(chain).Certificates is not [var leaf, .. var issuers])
@@ -249,7 +249,7 @@ internal sealed partial class AcmeWork(
         for (var attempt = 0; attempt < WriteAttempts; attempt++)
         {
             if (context.Store.Current.All(StoredKinds.Certificates).GetValueOrDefault(host)
-                is not { Source: CertificateSource.Acme } row || change(row) is not { } next)
+                is not { Source: CertificateSource.Acme } cert || change(cert) is not { } next)
                 return false;
             if (await context.ProposeAsync([Change.Update(next with { Meta = next.Meta.Touched(context.Now) })], ct))
                 return true;

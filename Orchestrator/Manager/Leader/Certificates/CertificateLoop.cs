@@ -18,13 +18,13 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
-    private static readonly StoredKind[] InputKinds = [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
+    private static readonly StoredKind[] DemandInputs = [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
 
     private static readonly TableSet PlanTables =
         new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
 
     private SortedDictionary<string, CertificateDemand>? _demands;
-    private StateSnapshot _state = StateSnapshot.Empty;
+    private StateSnapshot _lastSeenState = StateSnapshot.Empty;
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -47,14 +47,14 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
 
     private async Task<NextStep> StepAsync(AcmeJobs jobs, CancellationToken ct)
     {
-        jobs.Collect();
+        jobs.RemoveFinished();
         var state = context.Store.Current;
         if (_demands is null || AffectsDemands(state))
             _demands = CertificateDemand.Of(state);
-        _state = state;
+        _lastSeenState = state;
         var plan = new CertificatePlan(state, _demands, context.Now);
         var recheckAt = await jobs.ReconcileAsync(state, plan, ct);
-        Change[] changes = [.. KeysAndSignatures(state, plan).Take(BatchSize), .. plan.Changes];
+        Change[] changes = [.. AccountAndInternalCaChanges(state, plan).Take(BatchSize), .. plan.Changes];
         // A proposal is rejected only if a row has changed, and that change starts the next step.
         foreach (var batch in changes.Chunk(BatchSize))
             await context.ProposeAsync(batch, ct);
@@ -66,7 +66,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     }
 
     /// <summary>Creates the ACME account or the internal CA on first use, and has that CA sign certificates.</summary>
-    private IEnumerable<Change> KeysAndSignatures(StateSnapshot state, CertificatePlan plan)
+    private IEnumerable<Change> AccountAndInternalCaChanges(StateSnapshot state, CertificatePlan plan)
     {
         var now = context.Now;
         if (ServedCertificates.AccountOf(state) is null && (plan.Orders.Any() || plan.RenewalChecks.Count > 0))
@@ -106,22 +106,22 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         var state = context.Store.Current; // the change's snapshot may be older than the last step's
         if (PlanTables.IsAffectedBy(change) || AffectsDemands(state))
             return true;
-        _state = state; // an old snapshot would keep its tasks in memory
+        _lastSeenState = state; // an old snapshot would keep its tasks in memory
         return false;
     }
 
     private bool AffectsDemands(StateSnapshot state)
     {
-        var hasRoutes = RouteIndex.HasRoutes(_state) || RouteIndex.HasRoutes(state);
-        return InputKinds.Where(kind => hasRoutes || kind.Table != Table.Services)
-            .SelectMany(kind => kind.ChangedKeys(_state, state)).Any(key => AffectsDemands(key, state));
+        var hasRoutes = RouteIndex.HasRoutes(_lastSeenState) || RouteIndex.HasRoutes(state);
+        return DemandInputs.Where(kind => hasRoutes || kind.Table != Table.Services)
+            .SelectMany(kind => kind.ChangedKeys(_lastSeenState, state)).Any(key => AffectsDemands(key, state));
     }
 
     private bool AffectsDemands(ChangedKey key, StateSnapshot state)
     {
         if (key.Table != Table.Services)
             return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _demands is not { Count: 0 });
-        return HasDomains(_state) || HasDomains(state);
+        return HasDomains(_lastSeenState) || HasDomains(state);
 
         bool HasDomains(StateSnapshot snapshot) =>
             snapshot.Services.GetValueOrDefault(key.Key) is { } service && GatewayOptions.Domains.IsSet(service.Spec);

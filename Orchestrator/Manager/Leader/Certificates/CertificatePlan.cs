@@ -52,7 +52,7 @@ internal sealed class CertificatePlan
         }
         var unusedRows = rows.Values.Where(row => !demands.ContainsKey(row.Host));
         foreach (var unused in unusedRows.GroupBy(row => Exists(row.Namespace) ? row.Namespace : null))
-            KeepOrDelete(unused, hasNamespace: unused.Key is not null);
+            ExpireUnused(unused, hasNamespace: unused.Key is not null);
 
         bool Exists(string ns) => ns.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(ns);
     }
@@ -128,7 +128,7 @@ internal sealed class CertificatePlan
         else
         {
             WakeAt(_now + TimeSpan.FromMinutes(1));
-            var next = CertificateRows.AtLimit(row, limit, _now);
+            var next = CertificateRows.AtOrderLimit(row, limit, _now);
             if (next != row)
                 Update(next);
         }
@@ -154,7 +154,7 @@ internal sealed class CertificatePlan
     private bool IsRenewal(DomainCertificate row) =>
         row.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
 
-    private void KeepOrDelete(IEnumerable<DomainCertificate> rows, bool hasNamespace)
+    private void ExpireUnused(IEnumerable<DomainCertificate> rows, bool hasNamespace)
     {
         var kept = 0;
         // ACME certificates are the hardest to replace, so they are kept first.

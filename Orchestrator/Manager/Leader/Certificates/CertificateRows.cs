@@ -91,7 +91,7 @@ internal static class CertificateRows
         IsRenewalRequested = false,
     };
 
-    public static DomainCertificate Attempting(DomainCertificate row, DateTimeOffset now) =>
+    public static DomainCertificate WithAttempt(DomainCertificate row, DateTimeOffset now) =>
         row with { Attempts = [.. RecentAttempts(row, now), now] };
 
     public static IEnumerable<DateTimeOffset> RecentAttempts(DomainCertificate row, DateTimeOffset now) =>
@@ -136,7 +136,7 @@ internal static class CertificateRows
     }
 
     /// <summary>Reports the namespace's limit, and keeps the last error and the count for the backoff.</summary>
-    public static DomainCertificate AtLimit(DomainCertificate row, int limit, DateTimeOffset now)
+    public static DomainCertificate AtOrderLimit(DomainCertificate row, int limit, DateTimeOffset now)
     {
         var error = $"this namespace has reached its limit of {limit} orders in {AttemptWindow.Hours} hours; the order "
             + "starts when the limit allows it";

@@ -99,7 +99,7 @@ internal sealed partial class ImageLoop(
             PeerImage.RequestedBy(node.Description).Select(pull => new Job(node.Id, pull.Image, pull.Service)));
         var spares = ImageCatalog.NeededSpareCopies(state).Concat(ImageCatalog.NeededRestores(state)).Except(awaited)
             .Select(need => new Job(need.Node, need.Image) { IsRedundant = true }); // pushed; at most one copy left
-        var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsCollection).Select(node => new Job(node.Id, ""));
+        var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsGarbageCollection).Select(node => new Job(node.Id, ""));
         return [.. awaited.Select(need => new Job(need.Node, need.Image)), .. failedPulls, .. spares, .. prunes];
     }
 
@@ -201,7 +201,7 @@ internal sealed partial class ImageLoop(
         var request = new ImageStreamRequest { Operation = ImageOperation.Collect, MinAge = MinAge };
         var state = store.Current;
         var reply = await _nodes.PruneAsync(
-            node, request, [.. ImageCatalog.Needed(state), .. ImageCatalog.AwaitingDeployment(state)], ct);
+            node, request, [.. ImageCatalog.NeededImages(state), .. ImageCatalog.AwaitingDeployment(state)], ct);
         if (reply.Error.Length > 0)
             LogNotCollected(log, node.Value, reply.Error);
     }

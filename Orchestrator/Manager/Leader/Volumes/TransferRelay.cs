@@ -33,7 +33,7 @@ internal sealed class TransferRelay : IAsyncDisposable
     /// <summary>Starts the next step. Call only after the previous one has ended.</summary>
     public void Send(TransferCommand command)
     {
-        Change(status => status.Starting(command, _clock.GetUtcNow()));
+        UpdateStatus(status => status.Starting(command, _clock.GetUtcNow()));
         _commands.Writer.TryWrite(command switch
         {
             TransferCommand.Start => VolumeFrameKind.Start,
@@ -51,10 +51,10 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
     {
-        await TryAsync(source, async () =>
+        await RunOrFailAsync(source, async () =>
         {
             await using var sender = await streams.OpenAsync(source.Node, source.Request, _lifetime.Token);
-            await TryAsync(target, async () =>
+            await RunOrFailAsync(target, async () =>
             {
                 await using var receiver = await streams.OpenAsync(target.Node, target.Request, _lifetime.Token);
                 await RunStepsAsync(new(source, sender), new(target, receiver));
@@ -65,42 +65,42 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunStepsAsync(Peer sender, Peer receiver)
     {
-        var sizeFrame = await RelayAsync(sender, receiver); // the first step only measures the volumes
-        Change(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
+        var sizeFrame = await RelayStepAsync(sender, receiver); // the first step only measures the volumes
+        UpdateStatus(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
         while (!_lifetime.IsCancellationRequested)
         {
-            Change(status => status with { IsBusy = false });
+            UpdateStatus(status => status with { IsBusy = false });
             _stepEnded();
             var command = await _commands.Reader.ReadAsync(_lifetime.Token);
             var peer = command == VolumeFrameKind.Start ? receiver : sender;
             await WriteAsync(peer, sizeFrame with { Kind = command });
-            await RelayAsync(sender, receiver);
+            await RelayStepAsync(sender, receiver);
         }
     }
 
     /// <returns>the sender's last frame</returns>
-    private async Task<VolumeTransferFrame> RelayAsync(Peer sender, Peer receiver)
+    private async Task<VolumeTransferFrame> RelayStepAsync(Peer sender, Peer receiver)
     {
         var last = new VolumeTransferFrame();
         await Task.WhenAll(
             PumpAsync(sender, receiver, frame =>
             {
                 last = frame;
-                Change(status => status with { Bytes = frame.Bytes });
+                UpdateStatus(status => status with { Bytes = frame.Bytes });
             }),
             PumpAsync(receiver, sender, _ => { }));
         return last;
     }
 
-    private Task PumpAsync(Peer from, Peer to, Action<VolumeTransferFrame> report) => TryAsync(from.End, async () =>
+    private Task PumpAsync(Peer from, Peer to, Action<VolumeTransferFrame> report) => RunOrFailAsync(from.End, async () =>
     {
         for (var isDone = false; !isDone;)
         {
             var frame = await from.Frames.ReadAsync(_lifetime.Token);
-            Change(status => status with { ActiveAt = _clock.GetUtcNow() });
+            UpdateStatus(status => status with { ActiveAt = _clock.GetUtcNow() });
             isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
             if (frame.Kind == VolumeFrameKind.Data)
-                await TryAsync(
+                await RunOrFailAsync(
                     to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _lifetime.Token).AsTask());
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
                 report(frame);
@@ -111,9 +111,9 @@ internal sealed class TransferRelay : IAsyncDisposable
     });
 
     private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
-        TryAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
+        RunOrFailAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
 
-    private async Task TryAsync(TransferEnd end, Func<Task> run)
+    private async Task RunOrFailAsync(TransferEnd end, Func<Task> run)
     {
         try
         {
@@ -132,12 +132,12 @@ internal sealed class TransferRelay : IAsyncDisposable
     /// <summary>Records the first error, and cancels the transfer.</summary>
     private Task FailAsync(TransferEnd end, string error, bool isFatal)
     {
-        Change(status =>
+        UpdateStatus(status =>
             status.Error is null ? status with { Error = error, FailedNode = end.Node, IsFatal = isFatal } : status);
         return _lifetime.CancelAsync();
     }
 
-    private void Change(Func<TransferStatus, TransferStatus> change)
+    private void UpdateStatus(Func<TransferStatus, TransferStatus> change)
     {
         lock (_lock)
             _status = change(_status);

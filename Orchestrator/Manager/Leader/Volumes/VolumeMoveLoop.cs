@@ -27,7 +27,7 @@ internal sealed class VolumeMoveLoop(
 
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _stepEnded = new(clock);
-    private Task _signalled = Task.CompletedTask;
+    private Task _nextStepEnd = Task.CompletedTask;
 
     public required ILogger Logger { private get; init; }
 
@@ -48,14 +48,14 @@ internal sealed class VolumeMoveLoop(
 
     private async Task<NextStep> ReconcileAsync(CancellationToken ct)
     {
-        if (_signalled.IsCompleted)
-            _signalled = _stepEnded.WaitAsync(ct);
+        if (_nextStepEnd.IsCompleted)
+            _nextStepEnd = _stepEnded.WaitAsync(ct);
         var hasActed = await AdvanceMovesAsync(ct);
         var moves = MoveRecords.AllIn(store.Current).ToList();
         if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
-            return new(DowntimeInterval, OnEnd: [_signalled]);
+            return new(DowntimeInterval, OnEnd: [_nextStepEnd]);
         if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
-            return new(IdleInterval, OnEnd: [_signalled]);
+            return new(IdleInterval, OnEnd: [_nextStepEnd]);
         return new(moves.Count > 0 ? ExpiryInterval : null, Inputs.IsAffectedBy);
     }
 
@@ -109,13 +109,13 @@ internal sealed class VolumeMoveLoop(
         if (!changes.IsEmpty && !await Loop.TryProposeAsync(proposer, changes, ct))
             return true; // not committed: the command is not sent, and the next pass soon decides again
         if (command == TransferCommand.Open)
-            _transfers.Add(id, Open(state, move));
+            _transfers.Add(id, OpenTransfer(state, move));
         else if (command is not (TransferCommand.None or TransferCommand.Close))
             transfer!.Send(command);
         return !changes.IsEmpty || command != TransferCommand.None;
     }
 
-    private TransferRelay Open(StateSnapshot state, VolumeMove move)
+    private TransferRelay OpenTransfer(StateSnapshot state, VolumeMove move)
     {
         var sources = MoveRecords.CopiesOn(state, move, move.Source);
         var send = new VolumeTransferStreamRequest

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Events;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>Why an event is sent now.</summary>
-internal enum HookReason
+internal enum DeliveryReason
 {
     /// <summary>The next event in order.</summary>
     Next,
@@ -19,7 +19,7 @@ internal enum HookReason
     Again,
 }
 
-internal sealed record HookSend(HookReason Reason, ClusterEvent Event);
+internal sealed record HookSend(DeliveryReason Reason, ClusterEvent Event);
 
 /// <param name="Progress">advanced past the events that need no delivery</param>
 /// <param name="Send">null if nothing is due</param>
@@ -28,7 +28,7 @@ internal sealed record HookStep(HookProgress Progress, HookSend? Send, DateTimeO
 
 /// <summary>Tracks the probes: attempts to deliver a later event while the blocking event keeps failing.</summary>
 /// <param name="Tries">the number of failed probes</param>
-internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
+internal readonly record struct ProbeState(int Tries, DateTimeOffset NextTry)
 {
     /// <summary>Shorter than an event's retry backoff, because all other events are waiting.</summary>
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
@@ -43,20 +43,20 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     public bool IsThrottled { get; init; }
 
     /// <summary>The header is not stored, so it is assumed for the statuses that usually carry it.</summary>
-    public static HookProbing Resuming(HookProgress stored) =>
+    public static ProbeState Resuming(HookProgress stored) =>
         new() { IsThrottled = stored.Blocking?.Status is 429 or 503 };
 
-    public HookProbing AfterAttempt(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
+    public ProbeState AfterAttempt(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
     {
-        HookReason.Next or HookReason.Probe when result.IsAccepted => default,
+        DeliveryReason.Next or DeliveryReason.Probe when result.IsAccepted => default,
         // Without a probe to send, the blocking event itself is retried on the probes' schedule.
-        HookReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
-        HookReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
-        HookReason.Probe => Failed(now),
-        HookReason.Aside or HookReason.Again => this with { FollowsRejection = false },
+        DeliveryReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
+        DeliveryReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
+        DeliveryReason.Probe => Failed(now),
+        DeliveryReason.Aside or DeliveryReason.Again => this with { FollowsRejection = false },
     };
 
-    private HookProbing Failed(DateTimeOffset now) => this with
+    private ProbeState Failed(DateTimeOffset now) => this with
     {
         Tries = Tries + 1, NextTry = now + Delays.Delay(Tries + 1, random: 0), FollowsRejection = false,
     };
@@ -112,16 +112,16 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
 
     /// <summary>Events by which the stored progress may lag. Far fewer than the event log retains.</summary>
-    private const int MaxUnwritten = EventLog.Limit / 10;
+    private const int MaxUnsavedEvents = EventLog.Limit / 10;
 
-    private static readonly TimeSpan MaxUnwrittenAge = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxUnsavedAge = TimeSpan.FromHours(1);
 
     /// <summary>Picks, in this order: a redelivery, the next event or a probe, and a deferred event.</summary>
-    public HookStep Next(HookProgress progress, HookProbing probing, DateTimeOffset now)
+    public HookStep Next(HookProgress progress, ProbeState probing, DateTimeOffset now)
     {
         foreach (var cursor in progress.Redeliveries)
             if (log.Find(cursor) is { } requested)
-                return Send(progress, HookReason.Again, requested);
+                return Send(progress, DeliveryReason.Again, requested);
             else
                 progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
         var isInBackoff = progress.Blocking?.NextAttempt > now;
@@ -131,22 +131,22 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private HookStep NextInOrder(HookProgress progress, DateTimeOffset now)
     {
         if (log.LastDropped.IsAfter(progress.Cursor))
-            return Send(progress, HookReason.Next, Gap());
+            return Send(progress, DeliveryReason.Next, GapEvent());
         foreach (var item in log.After(progress.Cursor))
             if (IsDeferred(progress.Deferred, item) || !matches(item))
                 progress = progress with { Cursor = item.Cursor };
             else
-                return Send(progress, HookReason.Next, item);
+                return Send(progress, DeliveryReason.Next, item);
         return NextDeferred(progress with { Blocking = null }, probesAt: null, now);
     }
 
-    private HookStep NextDuringBackoff(HookProgress progress, HookProbing probing, DateTimeOffset now)
+    private HookStep NextDuringBackoff(HookProgress progress, ProbeState probing, DateTimeOffset now)
     {
-        var probe = probing.NextTry <= now ? ProbeOf(progress, probing.Tries) : null;
+        var probe = probing.NextTry <= now ? ChooseProbe(progress, probing.Tries) : null;
         if (probe is not null && probing.FollowsRejection)
-            return Send(progress, HookReason.Probe, probe);
+            return Send(progress, DeliveryReason.Probe, probe);
         if (probe is not null && !probing.IsThrottled) // retry early, because a probe needs a fresh rejection
-            return Send(progress, HookReason.Next, log.Find(progress.Blocking!.Cursor)!);
+            return Send(progress, DeliveryReason.Next, log.Find(progress.Blocking!.Cursor)!);
         return NextDeferred(progress, probing.NextTry > now ? probing.NextTry : null, now);
     }
 
@@ -155,7 +155,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     {
         while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
             if (log.Find(due.Cursor) is { } waiting)
-                return Send(progress, HookReason.Aside, waiting);
+                return Send(progress, DeliveryReason.Aside, waiting);
             else
                 progress = AddToHistory(AdvanceDeferred(progress, due, now), due with
                 {
@@ -169,7 +169,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     public HookProgress AfterAttempt(
         HookProgress progress, HookSend send, HookResult result, DateTimeOffset now, double random)
     {
-        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == HookReason.Aside);
+        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == DeliveryReason.Aside);
         var blocking = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
         var before = isDeferred ? progress.Deferred.First(one => one.Cursor == cursor) : blocking;
         var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
@@ -177,14 +177,14 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         var isFinal = attempt.Outcome != HookOutcome.Waiting; // delivered, or given up
         return send.Reason switch
         {
-            HookReason.Again =>
+            DeliveryReason.Again =>
                 AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
-            HookReason.Aside => isFinal
+            DeliveryReason.Aside => isFinal
                 ? AddToHistory(AdvanceDeferred(progress, before!, now), attempt)
                 : progress with { Deferred = progress.Deferred.Replace(before!, attempt) },
-            HookReason.Probe when !result.IsAccepted => progress,
-            HookReason.Probe => AddToHistory(Defer(progress, cursor, now), attempt),
-            HookReason.Next => isFinal
+            DeliveryReason.Probe when !result.IsAccepted => progress,
+            DeliveryReason.Probe => AddToHistory(Defer(progress, cursor, now), attempt),
+            DeliveryReason.Next => isFinal
                 ? AddToHistory(progress with { Cursor = cursor, Blocking = null }, attempt)
                 : progress with { Blocking = attempt },
         };
@@ -192,16 +192,16 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 
     /// <summary>Progress is written lazily, but before the log drops events that the next leader needs.</summary>
     public bool LagsTooFar(HookProgress written) => log.FirstAfter(written.Cursor) is { } first
-        && (log.CountAfter(written.Cursor) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
+        && (log.CountAfter(written.Cursor) > MaxUnsavedEvents || log.NewestAt - first.At > MaxUnsavedAge);
 
-    private static HookStep Send(HookProgress progress, HookReason reason, ClusterEvent item) =>
+    private static HookStep Send(HookProgress progress, DeliveryReason reason, ClusterEvent item) =>
         new(progress, new HookSend(reason, item), null);
 
     private static DateTimeOffset? WakeAt(HookProgress progress, DateTimeOffset? probe) =>
         progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt).Append(probe).Min();
 
     /// <summary>A placeholder for the events that are no longer retained.</summary>
-    private ClusterEvent Gap() => new()
+    private ClusterEvent GapEvent() => new()
     {
         Cursor = log.LastDropped, At = log.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
         Subject = "swarmnet",
@@ -220,7 +220,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// Picks the first event of another object. A receiver may reject all events of one type, and those come in bursts.
     /// So the probes alternate between the next event in order and the newest event of another type.
     /// </summary>
-    private ClusterEvent? ProbeOf(HookProgress progress, int tries)
+    private ClusterEvent? ChooseProbe(HookProgress progress, int tries)
     {
         // While objects are deferred, the receiver is known to accept other events, so one attempt suffices.
         var needed = progress.Deferred.IsEmpty ? TriesBeforeProbe : 1;
@@ -254,7 +254,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
             {
                 if (deferred.Length == MaxDeferred)
                     break;
-                deferred = deferred.Add(Due(item, now));
+                deferred = deferred.Add(NewDueDelivery(item, now));
             }
             done = item.Cursor;
         }
@@ -270,7 +270,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         {
             Deferred = next is null
                 ? progress.Deferred.Remove(first)
-                : progress.Deferred.Replace(first, Due(next, now)),
+                : progress.Deferred.Replace(first, NewDueDelivery(next, now)),
         };
     }
 
@@ -287,12 +287,12 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     {
         var tries = (before?.Attempts ?? 0) + 1;
         var first = before is { Attempts: > 0 } ? before.FirstAttempt : now;
-        var isLast = send.Reason == HookReason.Again || (!IsGap(send.Event) && now - first >= period);
+        var isLast = send.Reason == DeliveryReason.Again || (!IsGap(send.Event) && now - first >= period);
         var onFailure = isLast ? HookOutcome.GivenUp : HookOutcome.Waiting;
         var outcome = result.IsAccepted ? HookOutcome.Delivered : onFailure;
         var pause = Delays.Delay(tries, random);
         var requested = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
-        return Of(send.Event) with
+        return NewDelivery(send.Event) with
         {
             Outcome = outcome,
             Attempts = tries,
@@ -304,10 +304,10 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         };
     }
 
-    private static HookDelivery Due(ClusterEvent item, DateTimeOffset now) =>
-        Of(item) with { FirstAttempt = now, LastAttempt = now, NextAttempt = now };
+    private static HookDelivery NewDueDelivery(ClusterEvent item, DateTimeOffset now) =>
+        NewDelivery(item) with { FirstAttempt = now, LastAttempt = now, NextAttempt = now };
 
-    private static HookDelivery Of(ClusterEvent item) => new()
+    private static HookDelivery NewDelivery(ClusterEvent item) => new()
     {
         Cursor = item.Cursor, Event = NameOf(item), Subject = item.Subject,
         Name = item.Attributes.GetValueOrDefault("name", ""),

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 /// Publishes one webhook's events to JetStream, one at a time. A publish is a request that the stream acknowledges, so
 /// the client's core package is enough. Any exception of the client is a failed attempt: none may stop the leader.
 /// </summary>
-internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider time) : IAsyncDisposable
+internal sealed class NatsPublisher(Hook webhook, HookSender sender, TimeProvider time) : IAsyncDisposable
 {
     /// <summary>JetStream's error codes for a message and for headers above the stream's limit.</summary>
     private const int MessageTooLarge = 10054, HeadersTooLarge = 10097;
@@ -16,26 +16,26 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     private static readonly HookResult NotAnAcknowledgement =
         HookResult.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
 
-    private readonly ImmutableArray<Uri> _servers = NatsAddress.Servers(hook.Url);
-    private NatsLink? _link;
-    private int _current;
+    private readonly ImmutableArray<Uri> _servers = NatsAddress.Servers(webhook.Url);
+    private NatsLink? _connection;
+    private int _serverIndex;
 
     public async Task<HookResult> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
     {
         var message = HookMessage.Of(evt, cluster);
-        var subject = $"{hook.Nats!.Subject}.{evt.Type}.{evt.Action}";
+        var subject = $"{webhook.Nats!.Subject}.{evt.Type}.{evt.Action}";
         // The deduplication ID. Webhooks may share a stream, and a cluster restored from a backup reuses event IDs.
-        var id = $"{hook.Id}:{message.Id}:{evt.At.ToUnixTimeMilliseconds()}";
-        if (_link is { IsOpen: false })
+        var id = $"{webhook.Id}:{message.Id}:{evt.At.ToUnixTimeMilliseconds()}";
+        if (_connection is { IsOpen: false })
             await DisposeAsync();
-        if (_link is null && await ConnectAsync(ct) is { } failure)
+        if (_connection is null && await ConnectAsync(ct) is { } failure)
             return HookResult.Outage(failure);
         var result = await RequestAsync(subject, id, message.Body, ct);
         if (result.IsOutage) // a failure of the receiver, not of this event
         {
             // This server may be cut off from the stream.
             await DisposeAsync();
-            _current = (_current + 1) % _servers.Length;
+            _serverIndex = (_serverIndex + 1) % _servers.Length;
         }
         return result;
     }
@@ -43,9 +43,9 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     /// <summary>Closes the connection. The next publish opens another.</summary>
     public async ValueTask DisposeAsync()
     {
-        if (_link is not null)
-            await _link.DisposeAsync();
-        _link = null;
+        if (_connection is not null)
+            await _connection.DisposeAsync();
+        _connection = null;
     }
 
     internal static HookResult ReadAcknowledgement(byte[]? reply)
@@ -75,17 +75,17 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     private async Task<string?> ConnectAsync(CancellationToken ct)
     {
         var errors = new List<string>();
-        for (; errors.Count < _servers.Length; _current = (_current + 1) % _servers.Length)
+        for (; errors.Count < _servers.Length; _serverIndex = (_serverIndex + 1) % _servers.Length)
         {
-            var server = _servers[_current];
+            var server = _servers[_serverIndex];
             using var limit = new CancellationTokenSource(NatsLink.ConnectLimit, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
             try
             {
                 var socket = await sender.ConnectAsync(
-                    hook, new DnsEndPoint(server.IdnHost, server.Port), either.Token);
-                _link = new NatsLink(socket, server, hook.Nats!);
-                await _link.OpenAsync(either.Token);
+                    webhook, new DnsEndPoint(server.IdnHost, server.Port), either.Token);
+                _connection = new NatsLink(socket, server, webhook.Nats!);
+                await _connection.OpenAsync(either.Token);
                 return null;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -107,7 +107,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
 
     private async Task<HookResult> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
     {
-        var link = _link!;
+        var link = _connection!;
         using var limit = new CancellationTokenSource(HookSender.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
@@ -117,7 +117,7 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
         catch (NatsNoRespondersException)
         {
             return HookResult.Outage($"no JetStream stream matches the subject {subject}, or the stream is "
-                + $"unavailable: create a stream with the subject {hook.Nats!.Subject}.>");
+                + $"unavailable: create a stream with the subject {webhook.Nats!.Subject}.>");
         }
         catch (NatsPayloadTooLargeException)
         {

@@ -25,7 +25,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
     private readonly HookChannel _channel = new(context);
     private Hook? _hook;
     private EventLog? _seenEvents;
-    private HookProbing _probing;
+    private ProbeState _probing;
     private bool _hasUnsavedProgress;
 
     /// <summary>When the next batch is due even without new events; null: never.</summary>
@@ -39,7 +39,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
     {
         // Keep the unwritten progress, unless the webhook was modified in the meantime.
         if (_hook?.Meta.Version != stored.Meta.Version)
-            (_hook, _probing, _hasUnsavedProgress) = (stored, HookProbing.Resuming(stored.Progress), false);
+            (_hook, _probing, _hasUnsavedProgress) = (stored, ProbeState.Resuming(stored.Progress), false);
         _seenEvents = state.Events;
         _probing = _probing with { FollowsRejection = false };
         var plan = new HookPlan(state.Events, HookChannel.FilterOf(stored));
@@ -53,7 +53,7 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
                 break;
             Due = context.Time.GetUtcNow();
             var isBatchOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
-            if (isBatchOver && send.Reason != HookReason.Probe) // a probe must directly follow the rejected attempt
+            if (isBatchOver && send.Reason != DeliveryReason.Probe) // a probe must directly follow the rejected attempt
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
         }

@@ -11,13 +11,13 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// version 0.5, need several requests for that, and a deployment may have to remove the old owner first. Until a new
 /// owner takes the domain, nodes keep the old routes. After that, they queue requests while the new owner starts.
 /// </summary>
-/// <param name="IsTaken">the second phase: the service owns the domain, but does not serve it yet</param>
-internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
+/// <param name="HasNewOwner">the second phase: the service owns the domain, but does not serve it yet</param>
+internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
 {
     /// <summary>A domain that no service takes is served for this long.</summary>
-    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
     /// <param name="changed">ids of services, including those of the earlier handovers</param>
     /// <returns>the handovers of the next route table, by service id</returns>
@@ -26,7 +26,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
     {
         var next = SortedMap<DomainHandover>.Empty.ToBuilder();
         foreach (var (id, handover) in before.Handovers)
-            if (handover.IsTaken && handover.IsActive(now) && IsStarting(state, new(id)))
+            if (handover.HasNewOwner && handover.IsActive(now) && AwaitsListeningTask(state, new(id)))
                 next[id] = handover;
         // A newly published port may be one that the gateway has to release, so old routes are not kept then.
         var hasNewPorts = new Lazy<bool>(() => changed.Any(id => (state.Service(new(id))?.IngressPorts ?? [])
@@ -39,7 +39,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
 
     /// <summary>The first phase covers the old and new owners; the second only the new ones that still start.</summary>
     private static IEnumerable<(string Id, DomainHandover Handover)> OfStack(
-        List<Move> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
+        List<RouteMove> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
     {
         var (ns, stack) = (moves[0].From.Namespace, moves[0].From.Stack);
         var newOwners = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id).ToList();
@@ -50,23 +50,23 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
         var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
         if (AwaitsOwner(moves, isDeploying) && current.IsActive(now) && staysInStack && !hasNewPorts.Value)
             return ids.Select(id => (id, current));
-        return ownersInStack.Where(owner => IsStarting(state, owner.Id))
-            .Select(owner => (owner.Key, new DomainHandover(now, IsTaken: true)));
+        return ownersInStack.Where(owner => AwaitsListeningTask(state, owner.Id))
+            .Select(owner => (owner.Key, new DomainHandover(now, HasNewOwner: true)));
     }
 
     /// <summary>Further changes join a first phase in progress, so that they do not restart its timeout.</summary>
     private static DomainHandover ContinueOrBegin(List<string> ids, RouteTable before, DateTimeOffset now) =>
         ids.Select(id => before.Handovers.GetValueOrDefault(id))
-            .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
+            .FirstOrDefault(existing => existing is { HasNewOwner: false }) ?? new(now, HasNewOwner: false);
 
     /// <summary>While a client is deploying, any domain without an owner may still get one.</summary>
-    private static bool AwaitsOwner(List<Move> moves, bool isDeploying) =>
+    private static bool AwaitsOwner(List<RouteMove> moves, bool isDeploying) =>
         isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
-    private bool IsActive(DateTimeOffset now) => Since <= now && now < Since + (IsTaken ? StartLimit : Limit);
+    private bool IsActive(DateTimeOffset now) => Since <= now && now < Since + (HasNewOwner ? StartTimeout : NewOwnerTimeout);
 
-    private static IEnumerable<Move> MovesOf(RouteTable before, IEnumerable<string> changed, StateSnapshot state)
+    private static IEnumerable<RouteMove> MovesOf(RouteTable before, IEnumerable<string> changed, StateSnapshot state)
     {
         var index = RouteIndex.Of(state);
         foreach (var id in changed)
@@ -81,18 +81,18 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
             foreach (var route in routes.ExceptBy(ownRoutes, GatewayOptions.NameOf))
             {
                 var owner = index.OwnerOf(route.Host, route.Path);
-                yield return new Move(
+                yield return new RouteMove(
                     oldOwner, owner, IsOnlyReleased: owner is null && service is not null && !hasNewRoute);
             }
         }
     }
 
-    private static bool IsStarting(StateSnapshot state, ServiceId id) => state.Service(id) is { } service
+    private static bool AwaitsListeningTask(StateSnapshot state, ServiceId id) => state.Service(id) is { } service
         && (service.Spec.Mode.IsPerNode || state.ReplicasOf(service) > 0)
         && !state.TasksOf(id).Values.Any(task => task.Status is { IsServing: true, Detected.Listening.IsEmpty: false });
 
     /// <summary>A route that the nodes still have for a service that no longer owns it.</summary>
     /// <param name="IsOnlyReleased">the route has no new owner, and its service still exists and has no new route; this
     /// counts as a handover even if the client records no deployment</param>
-    private sealed record Move(RoutedService From, Service? To, bool IsOnlyReleased);
+    private sealed record RouteMove(RoutedService From, Service? To, bool IsOnlyReleased);
 }

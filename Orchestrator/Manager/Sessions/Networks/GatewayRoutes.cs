@@ -24,9 +24,9 @@ internal sealed record GatewayRoutes
     public ImmutableHashSet<NodeId> Excluded { get; private init; } = [];
 
     /// <summary>Index of the services that use an input (a host or secret): <c>"host a.test ID"</c> to ID.</summary>
-    private SortedMap<string> Dependents { get; init; } = SortedMap<string>.Empty;
+    private SortedMap<string> ServicesByInput { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>The service's key prefixes in <see cref="Dependents"/>: any domain, each host, each secret.</summary>
+    /// <summary>The service's key prefixes in <see cref="ServicesByInput"/>: any domain, each host, each secret.</summary>
     public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [
@@ -38,23 +38,23 @@ internal sealed record GatewayRoutes
     /// <summary>Services whose routes may change although the services themselves did not.</summary>
     public IEnumerable<string> AffectedBy(StateSnapshot before, StateSnapshot after)
     {
-        if (Dependents.IsEmpty)
+        if (ServicesByInput.IsEmpty)
             return [];
         if (!ReferenceEquals(CertificateSources.SettingsOf(before), CertificateSources.SettingsOf(after)))
-            return DependentsOf(AnyDomainKey);
+            return ServicesUsing(AnyDomainKey);
         return MapDifference.Between(before.Secrets, after.Secrets)
             .SelectMany(change => new[] { change.Before, change.After }).OfType<Secret>()
             .Select(secret => SecretKey(secret.Namespace, secret.Name))
             .Concat(MapDifference.Between(before.All(StoredKinds.Certificates), after.All(StoredKinds.Certificates))
                 .Select(change => HostKey(change.Key)))
-            .SelectMany(DependentsOf);
+            .SelectMany(ServicesUsing);
     }
 
     /// <returns>this object if nothing has changed</returns>
     public GatewayRoutes WithServices(
         StateSnapshot state, SortedMap<ServiceRoutes> before, SortedMap<ServiceRoutes> after)
     {
-        var (index, hosts) = (Dependents.ToBuilder(), new HashSet<string>(StringComparer.Ordinal));
+        var (index, hosts) = (ServicesByInput.ToBuilder(), new HashSet<string>(StringComparer.Ordinal));
         var isIndexSame = true;
         foreach (var service in MapDifference.Between(before, after))
         {
@@ -69,7 +69,7 @@ internal sealed record GatewayRoutes
             foreach (var input in now.Inputs)
                 index[input + service.Key] = service.Key;
         }
-        var next = isIndexSame ? this : this with { Dependents = index.ToImmutable() };
+        var next = isIndexSame ? this : this with { ServicesByInput = index.ToImmutable() };
         return next.WithCertificates(hosts, after).WithSettings(state);
     }
 
@@ -93,7 +93,7 @@ internal sealed record GatewayRoutes
         var certificates = Certificates.ToBuilder();
         foreach (var host in hosts)
         {
-            var served = DependentsOf(HostKey(host)).SelectMany(id => services[id].Certificates)
+            var served = ServicesUsing(HostKey(host)).SelectMany(id => services[id].Certificates)
                 .FirstOrDefault(certificate => certificate.Host == host);
             if (served is null)
                 certificates.Remove(host);
@@ -105,7 +105,7 @@ internal sealed record GatewayRoutes
 
     private GatewayRoutes WithSettings(StateSnapshot state)
     {
-        if (Dependents.IsEmpty)
+        if (ServicesByInput.IsEmpty)
             return Settings is null ? this : this with { Settings = null };
         var stored = GatewayPorts.SettingsOf(state);
         var settings = new ProxySettings
@@ -118,7 +118,7 @@ internal sealed record GatewayRoutes
         return Settings is not null && Canonical.Same(Settings, settings) ? this : this with { Settings = settings };
     }
 
-    private IEnumerable<string> DependentsOf(string input) => Dependents.StartingWith(input).Select(pair => pair.Value);
+    private IEnumerable<string> ServicesUsing(string input) => ServicesByInput.StartingWith(input).Select(pair => pair.Value);
 
     private static string HostKey(string host) => $"host {host} ";
 

@@ -16,7 +16,7 @@ internal sealed class RouteChanges
     private readonly HashSet<string> _networks = new(StringComparer.Ordinal);
     private readonly HashSet<string> _services = new(StringComparer.Ordinal);
     private readonly HashSet<string> _containers = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _hosts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _nodesWithChangedNetworks = new(StringComparer.Ordinal);
 
     public RouteChanges(StateSnapshot before, StateSnapshot after)
     {
@@ -27,11 +27,11 @@ internal sealed class RouteChanges
             _services.UnionWith(RemovalOrder.Waiting(after));
         // When an HTTP route moves, its former owner serves it until the new owner is ready.
         if (_services.Count > 0)
-            _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
+            _services.UnionWith(RouteClaims.ServicesWithPrefix(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
         // Old tasks are served under their earlier paths, which an update of another service may take over.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
-            _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
+            _services.UnionWith(RouteClaims.ServicesWithPrefix(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
         // Services whose allow-list, authentication server or error pages changed through another object.
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
@@ -59,7 +59,7 @@ internal sealed class RouteChanges
     public IReadOnlyCollection<string> Names { get; }
 
     /// <summary>Nodes whose tasks may have joined or left a network.</summary>
-    public IReadOnlyCollection<string> Hosts => _hosts;
+    public IReadOnlyCollection<string> NodesWithChangedNetworks => _nodesWithChangedNetworks;
 
     public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
 
@@ -97,9 +97,9 @@ internal sealed class RouteChanges
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })
             _services.Add((after ?? before)!.ServiceId.Value);
         if (before?.NodeId is { } oldNode && IsOnNetworks(_before, before))
-            _hosts.Add(oldNode.Value);
+            _nodesWithChangedNetworks.Add(oldNode.Value);
         if (after?.NodeId is { } newNode && IsOnNetworks(_after, after))
-            _hosts.Add(newNode.Value);
+            _nodesWithChangedNetworks.Add(newNode.Value);
     }
 
     private static bool HasSameRouting(Node? before, Node? after) =>

@@ -27,7 +27,7 @@ internal sealed record RouteTable
     public SortedMap<DomainHandover> Handovers { get; private init; } = SortedMap<DomainHandover>.Empty;
 
     /// <summary>The networks that each node's tasks are on, by node ID.</summary>
-    private SortedMap<ImmutableArray<NetworkId>> Joined { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
+    private SortedMap<ImmutableArray<NetworkId>> NetworksByNode { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
 
     /// <summary>Sent to every node, because standalone containers may join these networks anywhere.</summary>
     private ImmutableArray<NetworkId> Attachable { get; init; } = [];
@@ -37,12 +37,12 @@ internal sealed record RouteTable
     /// <summary>The networks that are sent to a node.</summary>
     public ImmutableArray<NetworkId> NetworksFor(NodeId node)
     {
-        var joined = Joined.GetValueOrDefault(node.Value, []);
+        var joined = NetworksByNode.GetValueOrDefault(node.Value, []);
         return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
     }
 
     /// <summary>The task's service was removed, but serves its domains until another takes them (a handover).</summary>
-    public bool Retains(TaskId id) => !Handovers.IsEmpty && State.Task(id) is { ServiceId: var service }
+    public bool ServesDuringHandover(TaskId id) => !Handovers.IsEmpty && State.Task(id) is { ServiceId: var service }
         && State.Service(service) is null
         && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { Serves: true };
 
@@ -56,7 +56,7 @@ internal sealed record RouteTable
         changes.AddServices(Handovers.Keys); // a handover can end without a change to its service
         var handovers = now is null ? Empty.Handovers : DomainHandover.After(this, changes.Services, state, now.Value);
         var services = Update(Routes.Services, changes.Services, id => handovers.TryGetValue(id, out var handover)
-            ? ServiceRoutes.During(handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
+            ? ServiceRoutes.DuringHandover(handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
             : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id)));
         var routes = new Routes
         {
@@ -79,7 +79,7 @@ internal sealed record RouteTable
             Routes = isSame ? Routes : routes,
             Version = isSame ? Version : Version + 1,
             Handovers = handovers,
-            Joined = JoinedAfter(state, changes.Hosts),
+            NetworksByNode = NetworksByNodeAfter(state, changes.NodesWithChangedNetworks),
             Attachable = ReferenceEquals(networks, Routes.Networks)
                 ? Attachable
                 : [.. networks.Values.Where(network => network.Attachable).Select(network => network.Id)],
@@ -121,11 +121,11 @@ internal sealed record RouteTable
         return index.ToImmutable();
     }
 
-    private SortedMap<ImmutableArray<NetworkId>> JoinedAfter(StateSnapshot state, IReadOnlyCollection<string> nodes)
+    private SortedMap<ImmutableArray<NetworkId>> NetworksByNodeAfter(StateSnapshot state, IReadOnlyCollection<string> nodes)
     {
         if (nodes.Count == 0)
-            return Joined;
-        var joined = Joined.ToBuilder();
+            return NetworksByNode;
+        var joined = NetworksByNode.ToBuilder();
         foreach (var node in nodes)
         {
             var networks = state.TasksOn(new(node)).Values

@@ -59,7 +59,7 @@ internal sealed record ServiceRoutes
         var next = new ServiceRoutes
         {
             Service = before?.Service is { } known && row is not null && Canonical.Same(known, row) ? known : row,
-            Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
+            Tasks = ReuseUnchanged(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsClusterWide = isClusterWide || tasksNeedAllNodes,
             Certificates = hasDomain ? ServedCertificates.Of(state, served!) : [],
@@ -96,14 +96,14 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>As <see cref="Of"/>, while a domain moves between two services.</summary>
-    public static ServiceRoutes During(DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
+    public static ServiceRoutes DuringHandover(DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
-        if (!handover.IsTaken) // no new owner yet
+        if (!handover.HasNewOwner) // no new owner yet
             next = next.WithDomainsOf(before, state);
         else if (next.Service is { Http: { } http } row) // the proxies queue requests while the new owner starts
         {
-            var queueing = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true);
+            var queueing = ActivationOptions.HoldPolicyOf(state.Service(id)!.Spec, isInterrupted: true);
             next = next with { Service = row with { Http = http with { Hold = queueing } } };
         }
         if (before.Service is { } known && next.Service is { } sent && Canonical.Same(known, sent))
@@ -141,7 +141,7 @@ internal sealed record ServiceRoutes
         return this with
         {
             Service = row with { Http = http },
-            Tasks = http.Routes.IsEmpty ? Tasks : Merge(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
+            Tasks = http.Routes.IsEmpty ? Tasks : ReuseUnchanged(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
             IsClusterWide = true,
             Certificates = before.Certificates,
             Inputs = before.Inputs,
@@ -192,13 +192,13 @@ internal sealed record ServiceRoutes
             Name = state.NameOf(task),
             Namespace = spec.Namespace,
             Node = node.Number,
-            Addresses = WorkloadPorts.Reachable(state, task, service, DefaultRouteFirst(state, task)),
+            Addresses = WorkloadPorts.ReachableAddresses(state, task, service, DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
             IsDesired = ShouldRun(task),
             Revision = task.Revision,
             HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
-            Targets = service is null ? [] : TargetPorts.TargetsOf(state, service, task),
+            Targets = service is null ? [] : TargetPorts.RouteOverridesOf(state, service, task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
@@ -321,7 +321,7 @@ internal sealed record ServiceRoutes
         };
     }
 
-    private static SortedMap<RoutedTask> Merge(SortedMap<RoutedTask> before, List<RoutedTask> tasks)
+    private static SortedMap<RoutedTask> ReuseUnchanged(SortedMap<RoutedTask> before, List<RoutedTask> tasks)
     {
         var merged = before.ToBuilder();
         foreach (var task in tasks)

@@ -23,7 +23,7 @@ internal static class WorkloadPorts
             revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);
 
     /// <summary>Omits the IPv6 addresses that a task did not get, because it started with no published port.</summary>
-    public static ImmutableArray<NetworkAddress> Reachable(
+    public static ImmutableArray<NetworkAddress> ReachableAddresses(
         StateSnapshot state, ServiceTask task, Service? service, ImmutableArray<NetworkAddress> addresses)
     {
         if (service is not { IngressPorts.IsEmpty: false } || !WorkloadUpdates.AppliesTo(service.Spec)

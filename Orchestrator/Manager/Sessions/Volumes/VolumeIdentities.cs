@@ -21,7 +21,7 @@ internal static class VolumeIdentities
     {
         if (state.Format < Formats.DataSafety || !reported.Abilities.HasFlag(AgentAbilities.DataSafety))
             return [];
-        var stored = (reported.Volumes?.Volumes ?? []).ToLookup(found => found.Name, found => found.Identity);
+        var stored = (reported.Volumes?.Volumes ?? []).ToLookup(volume => volume.Name, volume => volume.Identity);
         return
         [
             .. from copy in state.VolumesOn(node)
@@ -45,19 +45,19 @@ internal static class VolumeIdentities
     {
         return reported with
         {
-            Volumes = [.. reported.Volumes.Select(found => found with { Identity = IdentityToStore(found) })],
+            Volumes = [.. reported.Volumes.Select(volume => volume with { Identity = IdentityToStore(volume) })],
             FormerNodeIds = state.Format < Formats.DataSafety ? [] : reported.FormerNodeIds,
         };
 
-        VolumeIdentity? IdentityToStore(EngineVolume found)
+        VolumeIdentity? IdentityToStore(EngineVolume volume)
         {
-            if (found.Identity is not { } identity || state.Format < Formats.DataSafety)
+            if (volume.Identity is not { } identity || state.Format < Formats.DataSafety)
                 return null;
             if (identity.Fork is not null && state.Format < Formats.Version05)
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
-            var row = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{found.Name}");
-            var isNewerThanState = row is null || row.Generation < identity.Generation || successor is not null;
+            var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
+            var isNewerThanState = storedCopy is null || storedCopy.Generation < identity.Generation || successor is not null;
             return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
         }
     }
@@ -67,8 +67,8 @@ internal static class VolumeIdentities
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = CopiesOf(state, copy.Name)
-            .Where(row => row is { IsActive: true, Hold: not { IsLoading: true } } && row.Generation > copy.Generation)
-            .MinBy(row => row.Generation);
+            .Where(storedCopy => storedCopy is { IsActive: true, Hold: not { IsLoading: true } } && storedCopy.Generation > copy.Generation)
+            .MinBy(storedCopy => storedCopy.Generation);
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
     }
 
@@ -77,12 +77,12 @@ internal static class VolumeIdentities
     {
         if (state.Format < Formats.Version05 || identity.Successor is not { } successor)
             return null;
-        var isKnown = CopiesOf(state, identity.Name).Any(row => row.Generation >= successor.Generation);
+        var isKnown = CopiesOf(state, identity.Name).Any(storedCopy => storedCopy.Generation >= successor.Generation);
         return !isKnown && IsAuthentic(state, successor.ToIdentity(identity.Name)) ? successor : null;
     }
 
     private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
-        state.Volumes.StartingWith($"{name}/").Select(row => row.Value);
+        state.Volumes.StartingWith($"{name}/").Select(storedCopy => storedCopy.Value);
 
     private static bool IsAuthentic(StateSnapshot state, VolumeIdentity identity) =>
         CryptographicOperations.FixedTimeEquals(

@@ -23,8 +23,8 @@ internal sealed partial class HistoryReplication(
     private static readonly TimeSpan LeaderInterval = TimeSpan.FromMinutes(5);
 
     private readonly MonotonicClock _clock = new(time);
-    private readonly Dictionary<string, DateTimeOffset> _due = new(StringComparer.Ordinal);
-    private readonly List<List<HistoryRow>> _parts = []; // reused buffers: the finer frames of one coarse frame
+    private readonly Dictionary<string, DateTimeOffset> _nextFetchAt = new(StringComparer.Ordinal);
+    private readonly List<List<HistoryRow>> _finerFrames = []; // reused buffers: the finer frames of one coarse frame
     private readonly List<HistoryRow> _merged = [];
     private HistorySources _sources = new(false, []);
 
@@ -43,11 +43,11 @@ internal sealed partial class HistoryReplication(
     {
         var current = sources();
         if (current.IsLeader != _sources.IsLeader || !current.Addresses.SequenceEqual(_sources.Addresses))
-            _due.Clear();
+            _nextFetchAt.Clear();
         _sources = current;
         var hasMore = false;
         foreach (var manager in current.Addresses)
-            if (manager.Length > 0 && _due.GetValueOrDefault(manager) <= _clock.Now)
+            if (manager.Length > 0 && _nextFetchAt.GetValueOrDefault(manager) <= _clock.Now)
                 hasMore |= await CopyAsync(manager, ct);
         if (current.IsLeader && !hasMore)
             foreach (var tier in HistoryTier.All)
@@ -67,7 +67,7 @@ internal sealed partial class HistoryReplication(
                 if (hasMore && history.IsWritable)
                     continue;
                 var followerDelay = history.IsWritable ? TimeSpan.Zero : RetryInterval;
-                _due[manager] = _clock.Now + (_sources.IsLeader ? LeaderInterval : followerDelay);
+                _nextFetchAt[manager] = _clock.Now + (_sources.IsLeader ? LeaderInterval : followerDelay);
                 return false;
             }
             return true;
@@ -75,7 +75,7 @@ internal sealed partial class HistoryReplication(
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
             LogNotCopied(logger, manager, e.Message);
-            _due[manager] = _clock.Now + RetryInterval;
+            _nextFetchAt[manager] = _clock.Now + RetryInterval;
             return false;
         }
     }
@@ -94,12 +94,12 @@ internal sealed partial class HistoryReplication(
             var count = 0;
             for (var part = start; part < start + tier.Step; part += finer.Step)
             {
-                if (count == _parts.Count)
-                    _parts.Add([]);
-                history.ReadFrame(finer, part, _parts[count]);
-                count += _parts[count].Count > 0 ? 1 : 0; // an empty frame's buffer is used for the next one
+                if (count == _finerFrames.Count)
+                    _finerFrames.Add([]);
+                history.ReadFrame(finer, part, _finerFrames[count]);
+                count += _finerFrames[count].Count > 0 ? 1 : 0; // an empty frame's buffer is used for the next one
             }
-            Downsampling.Merge(CollectionsMarshal.AsSpan(_parts)[..count], _merged);
+            Downsampling.Merge(CollectionsMarshal.AsSpan(_finerFrames)[..count], _merged);
             history.Append(tier, start, CollectionsMarshal.AsSpan(_merged));
             if (!history.IsWritable)
                 return;

@@ -13,13 +13,13 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
     public ConfinedMount? Mount { get; init; }
 
     /// <summary>Recognizes errors about files deleted during the backup; null counts all as read errors.</summary>
-    public VanishedFiles? Vanished { get; init; }
+    public VanishedFiles? DeletedFiles { get; init; }
 
     /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
     public Func<Stream, CancellationToken, Task>? Write { get; init; }
 
     /// <summary>Called every second with the bytes written so far. If it throws, restic is stopped.</summary>
-    public Action<long>? Written { get; init; }
+    public Action<long>? OnBytesWritten { get; init; }
 }
 
 /// <summary>Runs restic on one repository. No process outlives its call, or the daemon.</summary>
@@ -63,7 +63,7 @@ internal sealed class ResticProcess(
         using var process = await HostProgram.StartAsync(
             StartInfo(call, caFile), reason => new ResticException($"cannot start restic: {reason}"));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var errors = ReadErrorsAsync(process, call.Vanished);
+        var errors = ReadErrorsAsync(process, call.DeletedFiles);
         var (reading, writing) = (call.Read(process.Output.BaseStream, stop.Token), WriteAsync());
         var isStalled = false;
         try
@@ -126,20 +126,20 @@ internal sealed class ResticProcess(
         ChildProcess process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
     {
         var exited = process.WaitForExitAsync(ct);
-        var (read, steps, advancedAt) = (0L, Meter.Steps, time.GetTimestamp());
+        var (read, steps, lastProgressAt) = (0L, Meter.Steps, time.GetTimestamp());
         while (!exited.IsCompleted)
         {
             var first = await Task.WhenAny([exited, Task.Delay(PollInterval, time, CancellationToken.None), .. pipes]);
             // A broken pipe means that restic is exiting, and its own error gives the reason.
             if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
                 await first;
-            call.Written?.Invoke(ReadIoCounter(process.Id, "wchar:"));
+            call.OnBytesWritten?.Invoke(ReadIoCounter(process.Id, "wchar:"));
             if (hasCache && IsAlmostFull(home))
                 throw new ResticException($"the disk of {home} is almost full: the next attempt uses no cache");
             var readNow = ReadIoCounter(process.Id, "rchar:");
             if (readNow - read >= MinProgressBytes || Meter.Steps != steps || Meter.IsBlocked)
-                (read, steps, advancedAt) = (readNow, Meter.Steps, time.GetTimestamp());
-            else if (time.GetElapsedTime(advancedAt) > stallLimit)
+                (read, steps, lastProgressAt) = (readNow, Meter.Steps, time.GetTimestamp());
+            else if (time.GetElapsedTime(lastProgressAt) > stallLimit)
                 return false;
         }
         await exited;

@@ -73,7 +73,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
         var (exit, result) = await SaveAsync(
             isPrecopy ? PrecopyHost : request.Host, await SourceArgumentsAsync(directory, ct),
-            call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, Vanished = vanished },
+            call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, DeletedFiles = vanished },
             ct);
         // The other possible exit code means an incomplete snapshot, which is acceptable for a precopy.
         if (exit.Code == 0 || isPrecopy)
@@ -133,7 +133,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
             await RunAsync(
-                ["forget", "--cleanup-cache", "--prune", "--group-by=host", .. Filter(request.Host, request.Tags),
+                ["forget", "--cleanup-cache", "--prune", "--group-by=host", .. HostAndTagFlags(request.Host, request.Tags),
                     .. rules], ct);
         return new ResticResult();
     }
@@ -144,7 +144,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         if (Directory.EnumerateFileSystemEntries(directory).Any())
             return new ResticResult();
         var listing = new SnapshotListing();
-        (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], Messages(line =>
+        (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], JsonLineReader(line =>
         {
             listing.Add(line);
             restic.Meter.Steps++;
@@ -161,7 +161,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             string[] sparse = await VersionAsync(ct) >= SparseVersion ? ["--sparse"] : [];
             var call = new ResticCall(
                 ["restore", "--no-lock", $"--target={staging}", .. sparse, request.Snapshot], DiscardAsync);
-            (await restic.RunAsync(call with { Written = Measure, Mount = mount }, ct)).EnsureSuccess();
+            (await restic.RunAsync(call with { OnBytesWritten = Measure, Mount = mount }, ct)).EnsureSuccess();
             await Task.Run(() => VolumeFiles.Publish(staging + root, directory), ct);
         }
         finally
@@ -199,12 +199,12 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     /// <summary>restic removes only stale locks: those of dead local processes, and those older than 30 min.</summary>
     public Task UnlockAsync(CancellationToken ct) => restic.RunAsync(new(["unlock"], DiscardAsync), ct);
 
-    private static string[] Filter(string host, ImmutableArray<string> tags) =>
+    private static string[] HostAndTagFlags(string host, ImmutableArray<string> tags) =>
         [$"--host={host}", $"--tag={string.Join(',', tags)}"];
 
     private static Task DiscardAsync(Stream output, CancellationToken ct) => output.CopyToAsync(Stream.Null, ct);
 
-    private static Func<Stream, CancellationToken, Task> Messages(Action<ResticLine> onLine) => (output, ct) =>
+    private static Func<Stream, CancellationToken, Task> JsonLineReader(Action<ResticLine> onLine) => (output, ct) =>
         ResticRecordStream.ReadLinesAsync(
             output, line => onLine(ResticOutput.Parse(line) ?? new ResticLine { Message = line }), ct);
 
@@ -215,7 +215,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     {
         Version? version = null;
         await restic.RunAsync(
-            new(["version"], Messages(line => version ??= ResticOutput.VersionOf(line.Message ?? ""))), ct);
+            new(["version"], JsonLineReader(line => version ??= ResticOutput.VersionOf(line.Message ?? ""))), ct);
         return version;
     }
 
@@ -227,7 +227,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
     {
         var (meter, summary) = (restic.Meter, new ResticLine());
-        var call = new ResticCall(["backup", "--json", .. Filter(host, request.Tags), .. source], Messages(line =>
+        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source], JsonLineReader(line =>
         {
             if (line.MessageType == "summary")
                 summary = line;
@@ -248,7 +248,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     {
         var (snapshots, isValid) = (new PriorityQueue<ResticSnapshot, DateTimeOffset>(), true);
         var exit = await restic.RunAsync(
-            new(["snapshots", "--json", "--no-lock", .. Filter(host, tags)], ReadAsync), ct);
+            new(["snapshots", "--json", "--no-lock", .. HostAndTagFlags(host, tags)], ReadAsync), ct);
         return exit.Code == 0 && !isValid
             ? throw new ResticException("cannot parse restic's list of snapshots: install version 0.14 or newer")
             : (exit, [.. snapshots.UnorderedItems.Select(item => item.Element).OrderBy(snapshot => snapshot.Time)]);

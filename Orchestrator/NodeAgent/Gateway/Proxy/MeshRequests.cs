@@ -20,7 +20,7 @@ internal static class MeshRequests
             exchange.CloseAfterResponse();
         if (upstream is null)
             return LocalReply.NoTask;
-        var caller = table.Callers.GetValueOrDefault(exchange.Client.Address);
+        var caller = table.CallersByAddress.GetValueOrDefault(exchange.Client.Address);
         (exchange.Upstream, exchange.Caller) = (upstream, caller);
 
         // The kernel of the task's node admits every proxy, so the allow-list must be enforced here.

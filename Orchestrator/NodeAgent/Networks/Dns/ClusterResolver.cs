@@ -29,7 +29,7 @@ internal static class ClusterResolver
         var maxBytes = isTcp ? ushort.MaxValue : query.MaxUdpReplyBytes;
         if (!query.IsInternet || query.Name.Length == 0)
             return Forward(origin, query);
-        if (query.Type is DnsReply.PointerType or AnyType && ParseReverseName(query.Name) is { } address)
+        if (query.Type is DnsReply.TypePtr or AnyType && ParseReverseName(query.Name) is { } address)
             return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskTtl) is { } record
                 ? new DnsDecision(DnsReply.Answer(query, [record], maxBytes), null)
                 : Forward(origin, query);
@@ -43,10 +43,10 @@ internal static class ClusterResolver
         var found = NameLookup.Find(origin, name);
         for (; found is { Alias.Length: > 0 }; found = NameLookup.Find(origin, name))
         {
-            if (chain.Length == MaxCnames || DnsReply.Of(found.Alias, TaskTtl, DnsReply.CnameType) is not { } next)
+            if (chain.Length == MaxCnames || DnsReply.Of(found.Alias, TaskTtl, DnsReply.TypeCname) is not { } next)
                 return Fail(query, DnsReply.ServFail);
             (name, chain) = (found.Alias, chain.Add(next with { Owner = chain.LastOrDefault()?.Data }));
-            if (query.Type is not (DnsReply.AddressType or DnsReply.Address6Type))
+            if (query.Type is not (DnsReply.TypeA or DnsReply.TypeAaaa))
                 return new DnsDecision(DnsReply.Answer(query, chain, maxBytes), null);
         }
 
@@ -79,19 +79,19 @@ internal static class ClusterResolver
     /// <returns>null for a type that the cluster does not serve</returns>
     private static IEnumerable<DnsRecord>? Records(FoundName found, int type, Randomness random)
     {
-        if (type == DnsReply.ServiceType)
+        if (type == DnsReply.TypeSrv)
             return found.Endpoints?.Select(endpoint => DnsReply.Of(endpoint, TaskTtl)).OfType<DnsRecord>();
 
         // As in Docker, other types are forwarded: a host name may also be a public name, with TXT or CAA records.
         // The empty answer for MX makes a mail client use the name's address (RFC 5321, section 5.1).
-        if (type is not (DnsReply.AddressType or DnsReply.Address6Type or MxType or AnyType))
+        if (type is not (DnsReply.TypeA or DnsReply.TypeAaaa or MxType or AnyType))
             return null;
         var named = found.Addresses;
 
         // Only a service name (like a Kubernetes Service) has Endpoints. It can be removed or shadowed: short TTL.
         var ttl = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
-        var texts = (type is DnsReply.AddressType or AnyType ? named.V4 : [])
-            .Concat(type is DnsReply.Address6Type or AnyType ? named.V6 : []);
+        var texts = (type is DnsReply.TypeA or AnyType ? named.V4 : [])
+            .Concat(type is DnsReply.TypeAaaa or AnyType ? named.V6 : []);
         return Shuffled([.. texts], random).Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
     }
 

@@ -16,7 +16,7 @@ internal sealed class ContainerResolvers(
 
     private static readonly TimeSpan NamespaceTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly ConcurrentDictionary<string, bool> _waiting = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, bool> _endpointsAwaitingNamespace = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Handles the network driver's Join call. Docker before 28 creates a new container's namespace only after this
@@ -24,21 +24,21 @@ internal sealed class ContainerResolvers(
     /// </summary>
     /// <exception cref="NetworkException">the rules cannot be installed</exception>
     internal async Task JoinAsync(
-        string endpoint, string sandbox, Attachment attachment, DnsClient? client, CancellationToken ct)
+        string endpoint, string netnsPath, Attachment attachment, DnsClient? client, CancellationToken ct)
     {
         if (client is not null)
-            namespaces.Add(endpoint, attachment.Address, sandbox);
+            namespaces.Add(endpoint, attachment.Address, netnsPath);
         var rules = ResolverRedirect.Add(attachment.Address, attachment.Gateway);
-        if (Exists(sandbox))
-            await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, ct);
+        if (Exists(netnsPath))
+            await programs.RunAsync(netnsPath, ResolverRedirect.Command, rules, ct);
         else
             work.Track(InstallLaterAsync(
-                endpoint, sandbox, rules, client is { IsGuest: true } ? StandalonePoll : TaskPoll));
+                endpoint, netnsPath, rules, client is { IsGuest: true } ? StandalonePoll : TaskPoll));
     }
 
     internal async Task LeaveAsync(string endpoint, CancellationToken ct)
     {
-        _waiting.TryRemove(endpoint, out _);
+        _endpointsAwaitingNamespace.TryRemove(endpoint, out _);
         if (namespaces.Remove(endpoint) is not { } left)
             return;
         try
@@ -51,24 +51,24 @@ internal sealed class ContainerResolvers(
         }
     }
 
-    private async Task InstallLaterAsync(string endpoint, string sandbox, string rules, TimeSpan poll)
+    private async Task InstallLaterAsync(string endpoint, string netnsPath, string rules, TimeSpan poll)
     {
-        _waiting[endpoint] = true;
+        _endpointsAwaitingNamespace[endpoint] = true;
         var start = time.GetTimestamp();
-        while (_waiting.ContainsKey(endpoint) && !Exists(sandbox) && time.GetElapsedTime(start) < NamespaceTimeout)
+        while (_endpointsAwaitingNamespace.ContainsKey(endpoint) && !Exists(netnsPath) && time.GetElapsedTime(start) < NamespaceTimeout)
             await Task.Delay(poll, time, CancellationToken.None);
-        if (_waiting.TryRemove(endpoint, out _))
-            await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, CancellationToken.None);
+        if (_endpointsAwaitingNamespace.TryRemove(endpoint, out _))
+            await programs.RunAsync(netnsPath, ResolverRedirect.Command, rules, CancellationToken.None);
     }
 
     /// <summary>The engine creates an empty file, then mounts the namespace on it.</summary>
-    private static bool Exists(string sandbox)
+    private static bool Exists(string netnsPath)
     {
-        if (!File.Exists(sandbox))
+        if (!File.Exists(netnsPath))
             return false;
         try
         {
-            NamespaceThread.Run(sandbox, static () => { });
+            NamespaceThread.Run(netnsPath, static () => { });
             return true;
         }
         catch (NetworkException)

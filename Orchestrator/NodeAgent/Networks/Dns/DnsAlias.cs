@@ -31,15 +31,15 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
     private IEnumerable<DnsRecord> Addresses(byte[] reply)
     {
         var at = NameEnd(reply, DnsQuery.HeaderBytes) + 4; // after the question's type and class
-        for (var left = DnsQuery.Number(reply, 6); left > 0; left--) // ANCOUNT
+        for (var left = DnsQuery.ReadUInt16(reply, 6); left > 0; left--) // ANCOUNT
         {
             at = NameEnd(reply, at);
             if (at + DnsRecord.HeaderBytes > reply.Length)
                 yield break;
-            var (type, start) = (DnsQuery.Number(reply, at), at + DnsRecord.HeaderBytes);
-            var ttl = Math.Max((DnsQuery.Number(reply, at + 4) << 16) | DnsQuery.Number(reply, at + 6), 0);
-            at = start + DnsQuery.Number(reply, at + 8); // RDLENGTH
-            if (at <= reply.Length && type == Query.Type && at - start == (type == DnsReply.AddressType ? 4 : 16))
+            var (type, start) = (DnsQuery.ReadUInt16(reply, at), at + DnsRecord.HeaderBytes);
+            var ttl = Math.Max((DnsQuery.ReadUInt16(reply, at + 4) << 16) | DnsQuery.ReadUInt16(reply, at + 6), 0);
+            at = start + DnsQuery.ReadUInt16(reply, at + 8); // RDLENGTH
+            if (at <= reply.Length && type == Query.Type && at - start == (type == DnsReply.TypeA ? 4 : 16))
                 yield return new DnsRecord(type, ttl, reply[start..at]) { Owner = Chain[^1].Data };
         }
     }

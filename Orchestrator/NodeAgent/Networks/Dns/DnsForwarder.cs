@@ -67,7 +67,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     }
 
     /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
-    internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.Number(query.Message.Span, 0), query.Name));
+    internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.ReadUInt16(query.Message.Span, 0), query.Name));
 
     /// <summary>Queries the servers one after another without waiting for timeouts.</summary>
     /// <returns>the first NOERROR or NXDOMAIN reply; otherwise the last error reply, or SERVFAIL</returns>
@@ -110,7 +110,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     {
         var message = query.Message.ToArray();
         BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)(random.Next() * (ushort.MaxValue + 1)));
-        var key = (DnsQuery.Number(message, 0), query.Name);
+        var key = (DnsQuery.ReadUInt16(message, 0), query.Name);
         var isFromClientNetns = netns.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
         if (isFromClientNetns)
             _sent[key] = true;

@@ -16,8 +16,8 @@ internal sealed record DnsQuery
 
     private const int MaxNameLength = 255;
     private const int MaxLabelLength = 63;
-    private const int OptionType = 41;
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private const int OptRecordType = 41;
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     internal required ReadOnlyMemory<byte> Message { get; init; }
 
@@ -42,7 +42,7 @@ internal sealed record DnsQuery
     internal static DnsQuery? Parse(ReadOnlyMemory<byte> message)
     {
         var bytes = message.Span;
-        if (bytes.Length < HeaderBytes || Number(bytes, 4) != 1) // QDCOUNT
+        if (bytes.Length < HeaderBytes || ReadUInt16(bytes, 4) != 1) // QDCOUNT
             return null;
         if (NameEnd(bytes, HeaderBytes) is not { } end || bytes.Length < end + 4) // QTYPE and QCLASS follow the name
             return null;
@@ -52,8 +52,8 @@ internal sealed record DnsQuery
             Message = message,
             End = end + 4,
             Name = Text(bytes[HeaderBytes..end]),
-            Type = Number(bytes, end),
-            IsInternet = Number(bytes, end + 2) == 1,
+            Type = ReadUInt16(bytes, end),
+            IsInternet = ReadUInt16(bytes, end + 2) == 1,
             HasEdns = size is not null,
             MaxUdpReplyBytes = Math.Clamp(size ?? MinUdpSize, MinUdpSize, MaxUdpSize),
         };
@@ -67,13 +67,13 @@ internal sealed record DnsQuery
     private static int? EdnsSize(ReadOnlySpan<byte> bytes, int at)
     {
         // The header counts the records of three sections. After its name, each has TYPE, CLASS, TTL and RDLENGTH.
-        for (var left = Number(bytes, 6) + Number(bytes, 8) + Number(bytes, 10); left > 0; left--)
+        for (var left = ReadUInt16(bytes, 6) + ReadUInt16(bytes, 8) + ReadUInt16(bytes, 10); left > 0; left--)
         {
             if (NameEnd(bytes, at) is not { } end || bytes.Length < end + 10)
                 return null;
-            if (Number(bytes, end) == OptionType)
-                return Number(bytes, end + 2); // an OPT record has the size in its CLASS field
-            at = end + 10 + Number(bytes, end + 8);
+            if (ReadUInt16(bytes, end) == OptRecordType)
+                return ReadUInt16(bytes, end + 2); // an OPT record has the size in its CLASS field
+            at = end + 10 + ReadUInt16(bytes, end + 8);
         }
         return null;
     }
@@ -95,7 +95,7 @@ internal sealed record DnsQuery
         try
         {
             for (var at = 0; name[at] > 0; at += name[at] + 1)
-                labels.Add(Strict.GetString(name.Slice(at + 1, name[at])));
+                labels.Add(StrictUtf8.GetString(name.Slice(at + 1, name[at])));
         }
         catch (DecoderFallbackException)
         {
@@ -104,5 +104,5 @@ internal sealed record DnsQuery
         return labels.Any(label => label.Contains('.')) ? "" : string.Join('.', labels).ToLowerInvariant();
     }
 
-    internal static int Number(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
+    internal static int ReadUInt16(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
 }

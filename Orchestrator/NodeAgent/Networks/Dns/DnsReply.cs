@@ -19,15 +19,15 @@ internal static class DnsReply
     /// <summary>The TC bit in the header's third byte: the client must repeat the query over TCP.</summary>
     internal const byte TruncatedBit = 0x02;
 
-    internal const int AddressType = 1;
-    internal const int CnameType = 5;
-    internal const int PointerType = 12;
-    internal const int Address6Type = 28;
-    internal const int ServiceType = 33;
+    internal const int TypeA = 1;
+    internal const int TypeCname = 5;
+    internal const int TypePtr = 12;
+    internal const int TypeAaaa = 28;
+    internal const int TypeSrv = 33;
 
     private const int InternetClass = 1;
     private const int IsReply = 0x8000;
-    private const int IsAuthority = 0x0400;
+    private const int IsAuthoritative = 0x0400;
     private const int IsTruncated = TruncatedBit << 8;
     private const int OpcodeMask = 0x7800;
     private const int RecursionDesired = 0x0100;
@@ -45,7 +45,7 @@ internal static class DnsReply
     {
         var extension = query.HasEdns ? OptRecord : [];
         var reply = new List<byte>(query.Message.Span[..query.End].ToArray());
-        var (count, flags) = (0, IsReply | IsAuthority | RecursionAvailable);
+        var (count, flags) = (0, IsReply | IsAuthoritative | RecursionAvailable);
         foreach (var record in records)
         {
             var owner = record.Owner ?? [NamePointer >> 8, NamePointer & 0xff];
@@ -69,11 +69,11 @@ internal static class DnsReply
 
     internal static DnsRecord Of(IPAddress address, int ttl) =>
         address.GetAddressBytes() is { Length: 4 } four
-            ? new DnsRecord(AddressType, ttl, four)
-            : new DnsRecord(Address6Type, ttl, address.GetAddressBytes());
+            ? new DnsRecord(TypeA, ttl, four)
+            : new DnsRecord(TypeAaaa, ttl, address.GetAddressBytes());
 
     /// <returns>null when no record can hold the name</returns>
-    internal static DnsRecord? Of(string name, int ttl, int type = PointerType)
+    internal static DnsRecord? Of(string name, int ttl, int type = TypePtr)
     {
         var data = new List<byte>();
         foreach (var label in name.Split('.').Select(Encoding.UTF8.GetBytes))
@@ -90,13 +90,13 @@ internal static class DnsReply
     /// <summary>An SRV record with priority 0 and weight 1.</summary>
     /// <returns>null when no record can hold the name</returns>
     internal static DnsRecord? Of(DnsEndPoint endpoint, int ttl) =>
-        Of(endpoint.Host, ttl, ServiceType) is { } target
+        Of(endpoint.Host, ttl, TypeSrv) is { } target
             ? target with { Data = [0, 0, 0, 1, (byte)(endpoint.Port >> 8), (byte)endpoint.Port, .. target.Data] }
             : null;
 
     private static byte[] WithHeader(byte[] reply, int flags, int answers, int additions)
     {
-        var queryFlags = DnsQuery.Number(reply, 2);
+        var queryFlags = DnsQuery.ReadUInt16(reply, 2);
         Write(2, flags | (queryFlags & (OpcodeMask | RecursionDesired)));
         Write(4, reply.Length > DnsQuery.HeaderBytes ? 1 : 0); // QDCOUNT
         Write(6, answers); // ANCOUNT

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>The tasks' DNS server: resolves cluster names, and forwards other queries upstream.</summary>
 internal sealed class DnsServer(
-    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork work, Randomness random, TimeProvider time)
+    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork inFlight, Randomness random, TimeProvider time)
 {
     private const int MaxQueryBytes = 4096;
 
@@ -43,7 +43,7 @@ internal sealed class DnsServer(
             var origin = originOf(client.Address);
             var decision = ClusterResolver.Decide(origin, message, isTcp: false, random);
             if (decision.Reply is { } reply)
-                work.Track(SendAsync(socket, client, reply));
+                inFlight.Track(SendAsync(socket, client, reply));
             else if (decision.Upstream is not null)
                 TryStart(client.Address, () => ForwardAsync(socket, client, origin, decision));
         }
@@ -114,7 +114,7 @@ internal sealed class DnsServer(
                 return false;
             _open[client] = open + 1;
         }
-        work.Track(RunAndReleaseAsync());
+        inFlight.Track(RunAndReleaseAsync());
         return true;
 
         async Task RunAndReleaseAsync()

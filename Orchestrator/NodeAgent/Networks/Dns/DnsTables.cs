@@ -20,7 +20,7 @@ internal static class DnsTables
                 Name = network.Name.ToLowerInvariant(),
                 Internal = network.Internal,
                 Names = network.IsShared
-                    ? shared.QualifiedOn(network)
+                    ? shared.QualifiedNamesOn(network)
                     : NamesOn(network, view.Services.Values, view.Tasks.Values),
                 Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
                 ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
@@ -53,17 +53,17 @@ internal static class DnsTables
                 upstreams.GetValueOrDefault(task.Id)
                     ?? UpstreamsOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
-            SetOverrides(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, SelfOf(task, local), own));
+            SetOverrides(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, OwnNameOf(task, local), own));
         }
 
         void AddClient(
             IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isStandalone, DnsClient? client)
         {
-            var on = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
-            var searchOrder = on.Select(address => local[address.Network])
+            var localAddresses = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
+            var searchOrder = localAddresses.Select(address => local[address.Network])
                 .OrderByDescending(network => stack.Length > 0 && network.Stack == stack) // its own stack's come first
-                .Select(network => shared.NumberOf(network, isStandalone ? network.Namespace : ns)).ToArray();
-            foreach (var ip in IpsOf(on))
+                .Select(network => shared.ViewKeyOf(network, isStandalone ? network.Namespace : ns)).ToArray();
+            foreach (var ip in IpsOf(localAddresses))
             {
                 table.Askers[ip] = searchOrder;
                 if (client is null)
@@ -88,13 +88,13 @@ internal static class DnsTables
         addresses.SelectMany(address => new[] { address.Address, address.Address6 }).Where(ip => ip.Length > 0);
 
     /// <summary>The task's own full name, with its address on its first network, as in its hosts file.</summary>
-    private static DnsSelf? SelfOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
+    private static DnsSelf? OwnNameOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
         task is { Subdomain.Length: > 0, Addresses: [var address, ..] }
         && local.TryGetValue(address.Network, out var network)
             ? new DnsSelf(
                 $"{ServiceNameRecords.HostOf(task, address)}.{task.Subdomain.ToLowerInvariant()}."
                     + Namespaces.FromStored(task.Namespace),
-                Named([address], network))
+                ToDnsAddresses([address], network))
             : null;
 
     /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
@@ -125,7 +125,7 @@ internal static class DnsTables
         // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
         foreach (var ips in unreadyIps)
             if (names[ips.Key] is { V4: [], V6: [] } empty)
-                names[ips.Key] = Named(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
+                names[ips.Key] = ToDnsAddresses(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
         return names;
     }
 
@@ -134,10 +134,10 @@ internal static class DnsTables
     {
         foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsStandalone).OrderBy(pair => Rank(pair.Task)))
         {
-            var named = Named([address], network, isTask: true) with { Hostname = HostnameOf(task) };
+            var named = ToDnsAddresses([address], network, isTask: true) with { Hostname = HostnameOf(task) };
             names.TryAdd(task.Name.ToLowerInvariant(), named);
             // The value of {{.Task.Name}} in templates, which is also the container's name in the engine.
-            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address], network));
+            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), ToDnsAddresses([address], network));
         }
     }
 
@@ -163,15 +163,15 @@ internal static class DnsTables
         var isVirtual = endpoint.Address.Length > 0; // Docker's endpoint mode vip, as opposed to dnsrr
         var isUnready = isVirtual && !tasks.Any(pair => pair.Task.Serves);
         var vip = new NetworkAddress { Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6 };
-        var addresses = isVirtual ? Named(isUnready ? [] : [vip], network, isVirtual: true) : Named(taskIps, network);
+        var addresses = isVirtual ? ToDnsAddresses(isUnready ? [] : [vip], network, isVirtual: true) : ToDnsAddresses(taskIps, network);
         foreach (var name in endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant()).Distinct())
         {
             Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
             if (isUnready)
                 unreadyIps.Add((name, vip));
-            Merge(names, $"tasks.{name}", Named(taskIps, network));
+            Merge(names, $"tasks.{name}", ToDnsAddresses(taskIps, network));
             if (endpoint.PrimaryAddress is { } primary)
-                Merge(names, $"primary.{name}", Named([primary], network, isVirtual: true) with { IsService = true });
+                Merge(names, $"primary.{name}", ToDnsAddresses([primary], network, isVirtual: true) with { IsService = true });
         }
     }
 
@@ -189,7 +189,7 @@ internal static class DnsTables
         {
             var best = host.Min(pair => Rank(pair.Task));
             names.TryAdd(
-                host.Key, Named(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
+                host.Key, ToDnsAddresses(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
         }
     }
 
@@ -198,9 +198,9 @@ internal static class DnsTables
     {
         foreach (var (container, address) in tasks.Where(pair => pair.Task is { IsStandalone: true, Name.Length: > 0 }))
         {
-            Merge(names, container.Name.ToLowerInvariant(), Named([address], network, isTask: true));
+            Merge(names, container.Name.ToLowerInvariant(), ToDnsAddresses([address], network, isTask: true));
             foreach (var alias in container.Aliases)
-                Merge(names, alias.ToLowerInvariant(), Named([address], network));
+                Merge(names, alias.ToLowerInvariant(), ToDnsAddresses([address], network));
         }
     }
 
@@ -221,7 +221,7 @@ internal static class DnsTables
     /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
     internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsDesired ? 1 : 2;
 
-    internal static NamedAddresses Named(
+    internal static NamedAddresses ToDnsAddresses(
         IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>
         new(
             [.. addresses.Select(address => address.Address).Where(text => text.Length > 0)],

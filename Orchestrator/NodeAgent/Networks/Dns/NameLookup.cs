@@ -20,7 +20,7 @@ internal static class NameLookup
         ?? FirstFound(origin, network => Unqualified(origin, network, name)) // web, tasks.web
         ?? FirstFound(origin, network => WithNetwork(origin, network, name)) // web.backend
         ?? WithOwnNamespace(origin, name) // web.shop
-        ?? OfDnsServer(name);
+        ?? ResolveDnsServer(name);
 
     /// <summary>Whether the name is in the cluster's zone, even with a search domain appended by the client.</summary>
     internal static bool IsInZone(DnsOrigin origin, string name) =>
@@ -33,22 +33,22 @@ internal static class NameLookup
     internal static string? NameOf(DnsOrigin origin, IPAddress address)
     {
         var text = address.ToString();
-        if (origin.Caller?.Self is { } self && Has(self.Addresses, text))
+        if (origin.Caller?.Self is { } self && ContainsAddress(self.Addresses, text))
             return self.Name + FullSuffix;
-        return ServiceNameOf(origin, text) ?? TaskNameOf(origin, text);
+        return ReverseLookupServiceName(origin, text) ?? ReverseLookupTask(origin, text);
     }
 
     /// <summary>Prefers a virtual IP, or a task with the name as its subdomain, to a headless name's others.</summary>
-    private static string? ServiceNameOf(DnsOrigin origin, string address)
+    private static string? ReverseLookupServiceName(DnsOrigin origin, string address)
     {
         string? headless = null;
         foreach (var network in origin.Networks)
             foreach (var key in network.ServiceNames?.Keys.AsEnumerable() ?? [])
             {
                 var name = ChooseServiceName(origin, network, key)!;
-                if (name.Addresses.IsVirtual && Has(name.Addresses, address))
+                if (name.Addresses.IsVirtual && ContainsAddress(name.Addresses, address))
                     return key + FullSuffix;
-                foreach (var (label, host) in name.Hosts.Where(host => Has(host.Value.Addresses, address)))
+                foreach (var (label, host) in name.Hosts.Where(host => ContainsAddress(host.Value.Addresses, address)))
                     if (host.HasSubdomain)
                         return $"{label}.{key}{FullSuffix}";
                     else if (!name.Addresses.IsVirtual)
@@ -57,14 +57,14 @@ internal static class NameLookup
         return headless;
     }
 
-    private static string? TaskNameOf(DnsOrigin origin, string address) => (
+    private static string? ReverseLookupTask(DnsOrigin origin, string address) => (
         from network in origin.Networks
         from named in network.Names
-        where named.Value.IsTask && Has(named.Value, address)
+        where named.Value.IsTask && ContainsAddress(named.Value, address)
         let host = named.Value.Hostname
         select host?.Contains('.') == true ? host : $"{host ?? named.Key}.{network.Name}").FirstOrDefault();
 
-    private static bool Has(NamedAddresses addresses, string address) =>
+    private static bool ContainsAddress(NamedAddresses addresses, string address) =>
         addresses.V4.Contains(address) || addresses.V6.Contains(address);
 
     private static FoundName? FirstFound(DnsOrigin origin, Func<NamedNetwork, FoundName?> find) =>
@@ -85,7 +85,7 @@ internal static class NameLookup
         return isOwn ? InNamespace(origin, name) : null;
     }
 
-    private static FoundName? OfDnsServer(string name) =>
+    private static FoundName? ResolveDnsServer(string name) =>
         name is ClusterDomain.DnsServer or ClusterDomain.DnsServer + ShortSuffix or ClusterDomain.DnsServer + FullSuffix
             ? new FoundName(new NamedAddresses([$"{ResolverRedirect.Address}"], []))
             : null;
@@ -102,7 +102,7 @@ internal static class NameLookup
         var dockerName = named is null ? null : new FoundName(named);
         if (network.Namespace is not { } ns || (dockerName is not null && name.Contains('.')))
             return dockerName;
-        return OwnHostName(origin, $"{name}.{ns}") ?? OfServiceName(origin, network, name, ns) ?? dockerName;
+        return OwnHostName(origin, $"{name}.{ns}") ?? ResolveServiceName(origin, network, name, ns) ?? dockerName;
     }
 
     /// <param name="name"><c>NAME.NETWORK</c></param>
@@ -123,7 +123,7 @@ internal static class NameLookup
             return self;
         foreach (var network in origin.Networks)
         {
-            if (OfServiceName(origin, network, name, ns) is { } found)
+            if (ResolveServiceName(origin, network, name, ns) is { } found)
                 return found;
             // A service of another namespace is listed as NAME.NAMESPACE under the domain for shared networks.
             var key = network.Namespace == ns ? name : $"{qualified}.{SharedNetworkNames.Domain}";
@@ -137,7 +137,7 @@ internal static class NameLookup
         origin.Caller?.Self is { } self && self.Name == qualified ? new FoundName(self.Addresses) : null;
 
     /// <param name="name"><c>NAME</c>, <c>HOST.NAME</c> or <c>_PORT._PROTOCOL.NAME</c></param>
-    private static FoundName? OfServiceName(DnsOrigin origin, NamedNetwork network, string name, string ns)
+    private static FoundName? ResolveServiceName(DnsOrigin origin, NamedNetwork network, string name, string ns)
     {
         if (network.ServiceNames is null)
             return null;

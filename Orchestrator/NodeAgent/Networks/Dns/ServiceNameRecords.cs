@@ -31,7 +31,7 @@ internal static class ServiceNameRecords
     {
         var best = tasks.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
         return new DnsHost(
-            DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,
+            DnsTables.ToDnsAddresses(best.Select(task => task.Address), network), best.First().IsPublished,
             best.First().Task.Subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
     }
 
@@ -44,10 +44,10 @@ internal static class ServiceNameRecords
             .ToDictionary(group => group.Key, group => HostRecord(group, name, network));
         if (PrimariesOf(name, backends) is [var primary]) // with several, clients must name the service
             hosts.TryAdd("primary", new DnsHost(
-                DnsTables.Named([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
+                DnsTables.ToDnsAddresses([primary], network, isVirtual: true), IsListed: false, HasSubdomain: false));
         var addresses = name.Address is { } address
-            ? DnsTables.Named([address], network, isVirtual: true)
-            : DnsTables.Named(tasks.Where(task => task.IsPublished).Select(task => task.Address), network);
+            ? DnsTables.ToDnsAddresses([address], network, isVirtual: true)
+            : DnsTables.ToDnsAddresses(tasks.Where(task => task.IsPublished).Select(task => task.Address), network);
         var srvPorts = name.Spec.Ports.Select(port => new DnsPort(
             $"_{port.Name.ToLowerInvariant()}._{ProtocolName.Of(port.Protocol)}",
             name.Spec.Headless ? port.TargetPort : port.Port));

@@ -7,11 +7,11 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
     /// <summary>The suffix after <c>NAME.NAMESPACE</c>.</summary>
     internal const string Domain = "swarmnet.internal";
 
-    private readonly Dictionary<(NetworkId, string), int> _numbers = [];
+    private readonly Dictionary<(NetworkId, string), int> _viewKeys = [];
     private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _unqualified = [];
 
-    /// <summary>The names that every client on the network may use. Call it before <see cref="NumberOf"/>.</summary>
-    public Dictionary<string, NamedAddresses> QualifiedOn(RoutedNetwork network)
+    /// <summary>The names that every client on the network may use. Call it before <see cref="ViewKeyOf"/>.</summary>
+    public Dictionary<string, NamedAddresses> QualifiedNamesOn(RoutedNetwork network)
     {
         var services = view.Services.Values.ToLookup(service => service.Namespace);
         var tasks = view.Tasks.Values.ToLookup(task => task.IsStandalone ? network.Namespace : task.Namespace);
@@ -27,11 +27,11 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
 
     /// <summary>The DNS table's key for the client's view, added on first use. Negative, unlike a network's.</summary>
     /// <param name="ns">the client's namespace; null until the managers report it: no unqualified names then</param>
-    public int NumberOf(RoutedNetwork network, string? ns)
+    public int ViewKeyOf(RoutedNetwork network, string? ns)
     {
         if (!network.IsShared || ns is null)
             return network.Number;
-        if (_numbers.TryGetValue((network.Id, ns), out var number))
+        if (_viewKeys.TryGetValue((network.Id, ns), out var number))
             return number;
         var (common, names) = (table.Networks[network.Number], _unqualified.GetValueOrDefault((network.Id, ns)) ?? []);
         var suffix = SuffixOf(ns);
@@ -40,7 +40,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
                 ? addresses with { IsTask = false }
                 : addresses;
-        number = _numbers[(network.Id, ns)] = -1 - _numbers.Count;
+        number = _viewKeys[(network.Id, ns)] = -1 - _viewKeys.Count;
         table.Networks[number] = common with { Names = names, Namespace = Namespaces.FromStored(ns) };
         return number;
     }

@@ -13,7 +13,7 @@ namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 /// container's addresses (its attachment) are in the endpoint options from the daemon, then in its interface's alias.
 /// </summary>
 internal sealed class PluginCalls(
-    Connector connector, HelperFile<DnsTable> names, AttachSocketClient daemon, ContainerResolvers resolvers,
+    Connector connector, HelperFile<DnsTable> dnsTable, AttachSocketClient daemon, ContainerResolvers resolvers,
     HelperLog log)
 {
     /// <summary>The daemon retries a container start when the engine's error contains this prefix.</summary>
@@ -34,19 +34,19 @@ internal sealed class PluginCalls(
         }
         catch (PluginException e)
         {
-            return Refuse(e.Message);
+            return ErrorResponse(e.Message);
         }
         catch (Exception e) when (e is NetworkException or IOException)
         {
-            return Refuse(RetryPrefix + e.Message);
+            return ErrorResponse(RetryPrefix + e.Message);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
             // An engine that missed the response may repeat its call without the body.
-            return Refuse($"the {request.Path} request lacks required data: {e.Message}");
+            return ErrorResponse($"the {request.Path} request lacks required data: {e.Message}");
         }
 
-        string Refuse(string error)
+        string ErrorResponse(string error)
         {
             log.Write($"{request.Path}: {error}");
             return new JsonObject { ["Err"] = error }.ToJsonString();
@@ -66,7 +66,7 @@ internal sealed class PluginCalls(
             case "/NetworkDriver.Join":
                 return await JoinAsync(Body(request), ct);
             case "/NetworkDriver.DeleteEndpoint":
-                var endpoint = Endpoint(Body(request));
+                var endpoint = EndpointIdOf(Body(request));
                 await resolvers.LeaveAsync(endpoint, ct);
                 await connector.LeaveAsync(endpoint, ct);
                 daemon.Leave(endpoint);
@@ -85,7 +85,7 @@ internal sealed class PluginCalls(
 
     private async Task<JsonObject> CreateEndpointAsync(JsonElement call, CancellationToken ct)
     {
-        var endpoint = Endpoint(call);
+        var endpoint = EndpointIdOf(call);
         var requested = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
         var chosen = requested.Length > 0 && PhysicalAddress.TryParse(requested, out var address) ? address : null;
         var isTask = call.TryGetProperty("Options", out var options)
@@ -119,7 +119,7 @@ internal sealed class PluginCalls(
     {
         var attachment = Attachment.Parse(text)
             ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
-        if (!names.Current.Askers.ContainsKey(attachment.Address.ToString())) // the addresses of known DNS clients
+        if (!dnsTable.Current.Askers.ContainsKey(attachment.Address.ToString())) // the addresses of known DNS clients
             throw new PluginException(
                 $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
                 + "starts a new task if the service needs one");
@@ -128,10 +128,10 @@ internal sealed class PluginCalls(
 
     private async Task<JsonObject> JoinAsync(JsonElement call, CancellationToken ct)
     {
-        var endpoint = Endpoint(call);
+        var endpoint = EndpointIdOf(call);
         if (await connector.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
-        var origin = DnsOrigin.Of(names.Current, attachment.Address, _ => null);
+        var origin = DnsOrigin.Of(dnsTable.Current, attachment.Address, _ => null);
         if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
             await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
 
@@ -183,7 +183,7 @@ internal sealed class PluginCalls(
         return document.RootElement.Clone();
     }
 
-    private static string Endpoint(JsonElement call)
+    private static string EndpointIdOf(JsonElement call)
     {
         var id = Text(call, "EndpointID");
         return id.Length >= MinIdLength && id.All(char.IsAsciiLetterOrDigit)

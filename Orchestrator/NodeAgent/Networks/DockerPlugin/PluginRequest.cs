@@ -14,17 +14,17 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
 
     /// <returns>null if the request is incomplete</returns>
     /// <exception cref="FormatException">the request is malformed</exception>
-    internal static PluginRequest? Parse(ReadOnlySpan<byte> received)
+    internal static PluginRequest? Parse(ReadOnlySpan<byte> receivedSoFar)
     {
-        if (received.Length > MaxBytes)
+        if (receivedSoFar.Length > MaxBytes)
             throw new FormatException("the request is too long");
-        var end = received.IndexOf("\r\n\r\n"u8);
+        var end = receivedSoFar.IndexOf("\r\n\r\n"u8);
         if (end < 0)
             return null;
-        var lines = Encoding.Latin1.GetString(received[..end]).Split("\r\n");
+        var lines = Encoding.Latin1.GetString(receivedSoFar[..end]).Split("\r\n");
         if (lines[0].Split(' ') is not [_, ['/', ..] path, ['H', 'T', 'T', 'P', ..]])
             throw new FormatException("the first line is not a valid HTTP request line");
-        var rest = received[(end + 4)..];
+        var rest = receivedSoFar[(end + 4)..];
         var encoding = Header("Transfer-Encoding");
         if (encoding is not null && !encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase))
             throw new FormatException($"the transfer encoding {encoding} is unknown");
@@ -54,7 +54,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
                 || (used < size.Length && size[used] is not ((byte)';' or (byte)' ')))
                 throw new FormatException("the length of a chunk is not valid");
             if (count == 0)
-                return HasTrailer(rest) ? [.. body] : null;
+                return HasCompleteTrailer(rest) ? [.. body] : null;
             if (rest.Length < count + LineEnd.Length)
                 return null;
             if (!rest[count..].StartsWith(LineEnd))
@@ -65,7 +65,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
         return null;
     }
 
-    private static bool HasTrailer(ReadOnlySpan<byte> rest)
+    private static bool HasCompleteTrailer(ReadOnlySpan<byte> rest)
     {
         while (TakeLine(ref rest) is { } line)
             if (line.Length == 0)

@@ -26,7 +26,7 @@ internal static partial class FirewallPlan
 
     /// <summary>Inserts missing rules before it deletes misplaced ones, so that no packet is lost.</summary>
     /// <param name="innerPort">UDP port that receives the tunnel's decrypted packets; 0: no tunnel</param>
-    internal static IEnumerable<string> Open(string[] listing, bool isIpv6, string tunnel, int innerPort)
+    internal static IEnumerable<string> InstallCommands(string[] listing, bool isIpv6, string tunnel, int innerPort)
     {
         var forward = RulesOf(listing, Forward);
         var position = InsertPosition(forward);
@@ -49,7 +49,7 @@ internal static partial class FirewallPlan
         }
     }
 
-    internal static IEnumerable<string> Close(string[] listing, string tunnel) =>
+    internal static IEnumerable<string> RemoveCommands(string[] listing, string tunnel) =>
         from chain in new[] { Input, Output, Forward, DockerUser }
         from rule in RulesOf(listing, chain)
         where IsManaged(chain, rule, tunnel)

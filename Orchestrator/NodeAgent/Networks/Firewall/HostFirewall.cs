@@ -37,10 +37,10 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
     }
 
     internal Task CloseAsync(CancellationToken ct) =>
-        ApplyAsync((_, listing) => FirewallPlan.Close(listing, settings.TunnelDevice), ct);
+        ApplyAsync((_, listing) => FirewallPlan.RemoveCommands(listing, settings.TunnelDevice), ct);
 
     private IEnumerable<string> OpenCommands(string program, string[] listing, int innerPort) =>
-        FirewallPlan.Open(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
+        FirewallPlan.InstallCommands(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
 
     private async Task ApplyAsync(Func<string, string[], IEnumerable<string>> plan, CancellationToken ct)
     {

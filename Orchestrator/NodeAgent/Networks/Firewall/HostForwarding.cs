@@ -86,16 +86,16 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     /// Bridges that Docker, Podman or libvirt set up later must work: these programs would have enabled forwarding
     /// themselves. Over IPv4 their containers and VMs are reached by DNAT, over IPv6 directly.
     /// </summary>
-    /// <param name="routing">devices for which the administrator enabled forwarding individually</param>
+    /// <param name="forwardingDevices">devices for which the administrator enabled forwarding individually</param>
     /// <param name="lanBridges">
     /// bridges that had an address without forwarding. With <c>br_netfilter</c> their own frames pass this hook too
     /// </param>
-    private static string Filter(Family family, string[] routing, string[] lanBridges)
+    private static string Filter(Family family, string[] forwardingDevices, string[] lanBridges)
     {
         string[] accepted =
         [
             "ct state established,related", "ct status dnat", "oifname \"sn0\"", // sn0 is swarmnet's device
-            .. routing.Append("sn0").Select(device => $"iifname \"{device}\""),
+            .. forwardingDevices.Append("sn0").Select(device => $"iifname \"{device}\""),
             .. lanBridges.Select(bridge => $"iifname \"{bridge}\" oifname \"{bridge}\""),
             // Any bridge but a LAN bridge (meta iifkind, meta oifkind) is taken to belong to containers or VMs.
             .. (family == Ipv6 ? (string[])["iif", "oif"] : ["iif"]).Select(side => $"meta {side}kind \"bridge\""

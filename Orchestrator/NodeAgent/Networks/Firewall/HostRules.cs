@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// </summary>
 /// <remarks>
 /// <para><c>arrive</c> (prerouting) and <c>own</c> (output) jump to <c>up</c>, the DNAT; <c>leave</c> is the SNAT.
-/// The sets with the ports are described at <see cref="Text"/>.</para>
+/// The sets with the ports are described at <see cref="Render"/>.</para>
 /// <para><c>late</c> drops invalid (late or out-of-window) packets: they skip NAT (see <see cref="RouterRules"/>), so
 /// the host would send a reset. It also drops external packets to a loopback address, which NAT (Docker's too) would
 /// translate before the kernel checks it. <c>onward</c> (forward) drops connections to the router itself.</para>
@@ -30,7 +30,7 @@ internal static class HostRules
         ["set ports", "map at4", "map at6", "set single4", "set single6", "set except4", "set except6"];
 
     /// <summary>Engines before 28 let forwarded traffic reach the unpublished ports on their default bridge.</summary>
-    private const string CloseBridge = """
+    private const string ProtectDefaultBridgeRule = """
         add rule inet swarmnet onward iifname "sn0" oifname "docker0" ct state new ct status & dnat == 0 reject
 
         """;
@@ -67,7 +67,7 @@ internal static class HostRules
             meta nfproto ipv6 meta l4proto . th dport @ports dnat ip6 to {{range6.Router}}
           }
           chain alias { type filter hook forward priority filter - 1;
-            oifname "sn0" iifname != "sn0" ct status dnat ip daddr { {{Blocks(isIpv6: false)}} } \
+            oifname "sn0" iifname != "sn0" ct status dnat ip daddr { {{RouterSubnets(isIpv6: false)}} } \
               ip daddr set ip daddr & 0.0.0.255 | 172.17.255.0
           }
           chain unalias { type filter hook forward priority filter + 1;
@@ -83,8 +83,8 @@ internal static class HostRules
             }
             chain onward {
                 type filter hook forward priority filter - 2;
-                oifname "sn0" ct state new ct status & dnat == 0 ip daddr { {{Blocks(isIpv6: false)}} } drop
-                oifname "sn0" ct state new ct status & dnat == 0 ip6 daddr { {{Blocks(isIpv6: true)}} } drop
+                oifname "sn0" ct state new ct status & dnat == 0 ip daddr { {{RouterSubnets(isIpv6: false)}} } drop
+                oifname "sn0" ct state new ct status & dnat == 0 ip6 daddr { {{RouterSubnets(isIpv6: true)}} } drop
                 meta l4proto udp oifname != "docker0" jump frames
                 oifname "sn0" ip saddr { {{TrustedSources(isIpv6: false)}} } drop
                 oifname "sn0" ip6 saddr { {{TrustedSources(isIpv6: true)}} } drop
@@ -97,15 +97,15 @@ internal static class HostRules
 
         """;
 
-    private static string Blocks(bool isIpv6) =>
+    private static string RouterSubnets(bool isIpv6) =>
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.Block));
 
     private static string TrustedSources(bool isIpv6) =>
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSource));
 
-    /// <summary>Rules to append to <see cref="Text"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
+    /// <summary>Rules to append to <see cref="Render"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
     /// <param name="ports">the gateway's ports</param>
-    internal static string TrustedProxies(
+    internal static string RenderTrustedProxyRules(
         ProxySettings? gateway, ImmutableArray<uint> ports, UplinkRange range4, UplinkRange range6)
     {
         if (gateway is null || ports.IsEmpty)
@@ -119,33 +119,33 @@ internal static class HostRules
                 + $"snat {ip} to {range.TrustedSource}\n");
     }
 
-    /// <param name="everywhere">ports published on every host address: the set <c>ports</c></param>
+    /// <param name="onAllAddresses">ports published on every host address: the set <c>ports</c></param>
     /// <param name="single">ports published on one address: <c>single4/6</c>, with DNAT targets in <c>at4/6</c></param>
-    /// <param name="excepted">addresses at which a host program already uses the port: <c>except4/6</c></param>
+    /// <param name="usedByHost">addresses at which a host program already uses the port: <c>except4/6</c></param>
     /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
-    internal static string Text(
-        IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted,
+    internal static string Render(
+        IEnumerable<LocalPortKey> onAllAddresses, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> usedByHost,
         UplinkRange range4, UplinkRange range6, bool hasNamespaces)
     {
         var text = new StringBuilder("add table inet swarmnet\nflush table inet swarmnet\n");
         text.Append(Chains(range4, range6));
         if (hasNamespaces)
-            text.Append(CloseBridge);
+            text.Append(ProtectDefaultBridgeRule);
         foreach (var set in Sets)
             text.Append($"flush {set.Replace(" ", " inet swarmnet ")}\n");
-        Add("ports", everywhere.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));
-        foreach (var ports in single.ToLookup(port => port.Entry4 is not null))
+        Add("ports", onAllAddresses.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));
+        foreach (var ports in single.ToLookup(port => port.RouterIp4 is not null))
         {
             var family = ports.Key ? 4 : 6;
             Add($"at{family}", ports.Select(port => $"{KeyOf(port.Key)} : {RouterAddress(port)}"));
             Add($"single{family}", ports.Select(port => KeyOf(port.Key)));
         }
-        foreach (var ports in excepted.ToLookup(port => VethPair.Family(port.Address!)))
+        foreach (var ports in usedByHost.ToLookup(port => VethPair.Family(port.Address!)))
             Add($"except{ports.Key}", ports.Select(KeyOf));
         return text.ToString();
 
         IPAddress RouterAddress(LocalPort port) =>
-            port.Entry4 is null ? range6.Translate(port.Entry6!) : range4.Translate(port.Entry4);
+            port.RouterIp4 is null ? range6.Translate(port.RouterIp6!) : range4.Translate(port.RouterIp4);
 
         static string KeyOf(LocalPortKey port) => $"{port.Address} . {ProtocolName.Of(port.Protocol)} . {port.Number}";
 

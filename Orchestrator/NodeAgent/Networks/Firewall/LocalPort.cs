@@ -15,10 +15,10 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
 
 /// <summary>A host-mode published port of a local task. The host forwards it (DNAT) to an address of the router, which
 /// is the network namespace of the overlay networks. The router then forwards it to the task.</summary>
-/// <param name="Entry4">the router's IPv4 address for this port; null without IPv4</param>
-/// <param name="Entry6">null if IPv6 is not used</param>
+/// <param name="RouterIp4">the router's IPv4 address for this port; null without IPv4</param>
+/// <param name="RouterIp6">null if IPv6 is not used</param>
 /// <param name="Target">the task's port</param>
-internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress? Entry6, uint Target)
+internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddress? RouterIp6, uint Target)
 {
     /// <summary>The task's addresses. The first of each family is used.</summary>
     internal required ImmutableArray<IPAddress> Addresses { get; init; }
@@ -26,18 +26,18 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
     /// <summary>Pairs each router address with the task address that it forwards to.</summary>
     internal IEnumerable<(IPAddress Entry, IPAddress Target)> Mappings()
     {
-        foreach (var entry in new[] { Entry4, Entry6 }.OfType<IPAddress>())
-            if (Addresses.FirstOrDefault(address => address.AddressFamily == entry.AddressFamily) is { } target)
-                yield return (entry, target);
+        foreach (var routerIp in new[] { RouterIp4, RouterIp6 }.OfType<IPAddress>())
+            if (Addresses.FirstOrDefault(address => address.AddressFamily == routerIp.AddressFamily) is { } target)
+                yield return (routerIp, target);
     }
 }
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
-/// <param name="Entries">router addresses by bound host address, which the router cannot see after DNAT</param>
+/// <param name="RouterIpByHostIp">router addresses by bound host address, which the router cannot see after DNAT</param>
 /// <param name="Unmapped">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
-    ImmutableDictionary<IPAddress, IPAddress> Entries,
+    ImmutableDictionary<IPAddress, IPAddress> RouterIpByHostIp,
     ImmutableArray<LocalPortKey> Unmapped)
 {
     internal static LocalPortPlan Empty { get; } = new([], ImmutableDictionary<IPAddress, IPAddress>.Empty, []);
@@ -49,35 +49,35 @@ internal sealed record LocalPortPlan(
             .Where(pair => pair.Port is { Mode: PublishMode.Host, Published: > 0 })
             .DistinctBy(pair => KeyOf(pair.Port))
             .ToArray();
-        var entries = AssignEntries([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
-        var fits = wanted.ToLookup(pair => AddressOf(pair.Port) is not { } address || entries.ContainsKey(address));
+        var routerIpByHostIp = AssignRouterIps([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
+        var byHasRouterIp = wanted.ToLookup(pair => AddressOf(pair.Port) is not { } address || routerIpByHostIp.ContainsKey(address));
         return new LocalPortPlan(
-            [.. fits[true].Select(pair => Create(pair.Task, pair.Port, entries))], entries,
-            [.. fits[false].Select(pair => KeyOf(pair.Port))]);
+            [.. byHasRouterIp[true].Select(pair => Create(pair.Task, pair.Port, routerIpByHostIp))], routerIpByHostIp,
+            [.. byHasRouterIp[false].Select(pair => KeyOf(pair.Port))]);
     }
 
     private static LocalPort Create(
-        PublishedTask task, PortConfig port, ImmutableDictionary<IPAddress, IPAddress> entries)
+        PublishedTask task, PortConfig port, ImmutableDictionary<IPAddress, IPAddress> routerIpByHostIp)
     {
         var key = KeyOf(port);
         IPAddress[] routerIps = key.Address is { } address
-            ? [entries[address]]
+            ? [routerIpByHostIp[address]]
             : [IPAddress.Parse(OverlayAddresses.Router4), IPAddress.Parse(OverlayAddresses.Router6)];
         return new LocalPort(key, Of(AddressFamily.InterNetwork), Of(AddressFamily.InterNetworkV6), port.Target)
         {
             Addresses = [.. task.Addresses.SelectMany(RouterState.IpsOf)],
         };
 
-        IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(entry => entry.AddressFamily == family);
+        IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(routerIp => routerIp.AddressFamily == family);
     }
 
     /// <summary>Assigns each host address an entry of the router's address pool. Existing ones are kept, as connections
     /// may use them. New ones start at a hash, so that they are the same after a restart where possible.</summary>
-    private ImmutableDictionary<IPAddress, IPAddress> AssignEntries(HashSet<IPAddress> addresses)
+    private ImmutableDictionary<IPAddress, IPAddress> AssignRouterIps(HashSet<IPAddress> addresses)
     {
-        var entries = Entries.RemoveRange(Entries.Keys.Where(address => !addresses.Contains(address)));
-        var taken = entries.Values.ToHashSet();
-        foreach (var address in addresses.Where(address => !entries.ContainsKey(address))
+        var routerIpByHostIp = RouterIpByHostIp.RemoveRange(RouterIpByHostIp.Keys.Where(address => !addresses.Contains(address)));
+        var taken = routerIpByHostIp.Values.ToHashSet();
+        foreach (var address in addresses.Where(address => !routerIpByHostIp.ContainsKey(address))
             .OrderBy(address => $"{address}", StringComparer.Ordinal))
         {
             var first = (int)(StableHash.Of($"{address}") % OverlayAddresses.EntryLimit);
@@ -85,9 +85,9 @@ internal sealed record LocalPortPlan(
                 .Select(index => OverlayAddresses.Entry(index % OverlayAddresses.EntryLimit, address.AddressFamily))
                 .FirstOrDefault(taken.Add);
             if (free is not null)
-                entries = entries.Add(address, free);
+                routerIpByHostIp = routerIpByHostIp.Add(address, free);
         }
-        return entries;
+        return routerIpByHostIp;
     }
 
     private static LocalPortKey KeyOf(PortConfig port) => new(port.Protocol, AddressOf(port), port.Published);

@@ -25,7 +25,7 @@ internal sealed class PortGuard(string netns) : IDisposable
     private readonly Dictionary<LocalPortKey, Socket?> _reserved = [];
 
     /// <summary>Caches the programs that hold ports, because finding them scans all processes.</summary>
-    private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _taken = [];
+    private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _cachedHolders = [];
 
     /// <summary>The addresses that are left to the host's resolver, whether or not it is running.</summary>
     internal static IEnumerable<LocalPortKey> ResolverPortsOf(LocalPortKey port) =>
@@ -37,7 +37,7 @@ internal sealed class PortGuard(string netns) : IDisposable
     internal IReadOnlyDictionary<LocalPortKey, string> Reserve(IReadOnlyCollection<LocalPortKey> wanted, bool refresh)
     {
         if (refresh)
-            _taken = [];
+            _cachedHolders = [];
         // No socket keeps programs off the DNS port, so a refresh checks it again.
         var kept = wanted.Where(port => !refresh || port.Number != Dns);
         foreach (var port in _reserved.Keys.Except(kept).ToArray())
@@ -52,7 +52,7 @@ internal sealed class PortGuard(string netns) : IDisposable
                     if (TryReserve(port) is { IsEmpty: false } holders)
                         taken[port] = holders;
             });
-        _taken = taken;
+        _cachedHolders = taken;
         return taken.Values.SelectMany(holders => holders).DistinctBy(holder => holder.Port)
             .ToDictionary(holder => holder.Port, holder => holder.Program);
     }
@@ -78,8 +78,8 @@ internal sealed class PortGuard(string netns) : IDisposable
         var address = socket.AddressFamily == AddressFamily.InterNetwork
             ? port.Address ?? IPAddress.Any
             : (port.Address ?? IPAddress.IPv6Any).MapToIPv6();
-        var end = new IPEndPoint(address, (int)port.Number).Serialize();
-        var error = LibC.bind(socket.SafeHandle, end.Buffer.Span, end.Size) == 0 ? 0 : Errno.Last;
+        var endpoint = new IPEndPoint(address, (int)port.Number).Serialize();
+        var error = LibC.bind(socket.SafeHandle, endpoint.Buffer.Span, endpoint.Size) == 0 ? 0 : Errno.Last;
         if (error == 0 && port.Number != Dns)
         {
             _reserved[port] = socket;
@@ -93,16 +93,16 @@ internal sealed class PortGuard(string netns) : IDisposable
     }
 
     private ImmutableArray<PortHolder> CachedHoldersOf(LocalPortKey port) =>
-        _taken.TryGetValue(port, out var known) ? known : SocketTable.Read().HoldersOf(port);
+        _cachedHolders.TryGetValue(port, out var known) ? known : SocketTable.Read().HoldersOf(port);
 
     private static Socket Open(PortProtocol protocol) => protocol switch
     {
-        PortProtocol.Tcp => Dual(SocketType.Stream, ProtocolType.Tcp),
-        PortProtocol.Udp => Dual(SocketType.Dgram, ProtocolType.Udp),
-        PortProtocol.Sctp => Dual(SocketType.Stream, (ProtocolType)Sctp),
+        PortProtocol.Tcp => DualStackSocket(SocketType.Stream, ProtocolType.Tcp),
+        PortProtocol.Udp => DualStackSocket(SocketType.Dgram, ProtocolType.Udp),
+        PortProtocol.Sctp => DualStackSocket(SocketType.Stream, (ProtocolType)Sctp),
     };
 
-    private static Socket Dual(SocketType type, ProtocolType protocol) => Socket.OSSupportsIPv6
+    private static Socket DualStackSocket(SocketType type, ProtocolType protocol) => Socket.OSSupportsIPv6
         ? new(AddressFamily.InterNetworkV6, type, protocol) { DualMode = true }
         : new(AddressFamily.InterNetwork, type, protocol);
 }

@@ -9,7 +9,7 @@ internal static class ProgramFiles
     private static readonly ImmutableArray<string> Directories =
         ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-    private static readonly ImmutableArray<(string Program, string Package)> Needed =
+    private static readonly ImmutableArray<(string Program, string Package)> RequiredWithDebianPackage =
         [("ip", "iproute2"), ("bridge", "iproute2"), ("tc", "iproute2"), ("nft", "nftables"),
             ("conntrack", "conntrack"), ("nsenter", "util-linux")];
 
@@ -18,5 +18,5 @@ internal static class ProgramFiles
         .Any(path => File.Exists(path) && (File.GetUnixFileMode(path) & Executable) != 0);
 
     internal static ImmutableArray<(string Program, string Package)> Missing(Func<string, bool> has) =>
-        [.. Needed.Where(needed => !has(needed.Program))];
+        [.. RequiredWithDebianPackage.Where(needed => !has(needed.Program))];
 }

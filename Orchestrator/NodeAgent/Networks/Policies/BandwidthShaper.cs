@@ -16,7 +16,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
     /// <summary>Tries each kernel feature in a namespace that ends with the command.</summary>
-    private static readonly ImmutableArray<string> Probe =
+    private static readonly ImmutableArray<string> KernelFeatureCheck =
     [
         "unshare", "--net", "--", "sh", "-c", """
             need() { what=$1; shift; "$@" >/dev/null 2>&1 || { echo "$what"; exit; }; }
@@ -133,7 +133,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     /// <summary>Runs only once a limit is needed, because it loads kernel modules.</summary>
     private async Task RequireSupportAsync(CancellationToken ct)
     {
-        if (!_isSupported && (await programs.RunAsync("", Probe, "", ct)).Trim() is { Length: > 0 } missing)
+        if (!_isSupported && (await programs.RunAsync("", KernelFeatureCheck, "", ct)).Trim() is { Length: > 0 } missing)
             throw new NetworkException($"this host lacks {missing}");
         _isSupported = true;
     }

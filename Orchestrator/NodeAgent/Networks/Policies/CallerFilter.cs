@@ -18,7 +18,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     /// addresses, and check the list themselves. Packets from an unknown address are dropped instead of refused: the
     /// caller may be a new task that this node learns of before the retransmission.
     /// </summary>
-    private const string Base = $$"""
+    private const string BaseRules = $$"""
         table {{Table}} {
           map guarded4 { type ipv4_addr : verdict; }
           map guarded6 { type ipv6_addr : verdict; }
@@ -87,18 +87,18 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     {
         if (Services.Count == 0)
             return before is { Services.Count: 0 } ? "" : RemoveTable;
-        var text = new StringBuilder(before is { Services.Count: > 0 } ? "" : RemoveTable + Base);
-        var (services, elements) = (before?.Services ?? [], before?.Elements ?? new(RuleElement.Order));
-        foreach (var id in Services.Except(services))
+        var text = new StringBuilder(before is { Services.Count: > 0 } ? "" : RemoveTable + BaseRules);
+        var (oldServices, oldElements) = (before?.Services ?? [], before?.Elements ?? new(RuleElement.Order));
+        foreach (var id in Services.Except(oldServices))
             text.Append(ChainOf(id));
 
         // The sets of a removed chain are deleted with their elements, which packets in that chain still need.
-        var former = services.Except(Services).ToArray();
-        var formerSets = former.SelectMany(SetsOf).ToHashSet();
+        var removed = oldServices.Except(Services).ToArray();
+        var removedSets = removed.SelectMany(SetsOf).ToHashSet();
         RouterChange.AddElements(
-            text, "delete", elements.Except(Elements).Where(element => !formerSets.Contains(element.Set)));
-        RouterChange.AddElements(text, "add", Elements.Except(elements));
-        foreach (var id in former)
+            text, "delete", oldElements.Except(Elements).Where(element => !removedSets.Contains(element.Set)));
+        RouterChange.AddElements(text, "add", Elements.Except(oldElements));
+        foreach (var id in removed)
             text.Append($"flush chain {Table} to_{id}\ndelete chain {Table} to_{id}\n")
                 .AppendJoin("", SetsOf(id).Select(set => $"delete set {set}\n"));
         return text.ToString();

@@ -9,7 +9,7 @@ internal sealed record PolicedTask(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
     /// <summary>Stands in for the unknown service of a task that the managers do not list.</summary>
-    private static readonly ServiceId Unlisted = new("unlisted");
+    private static readonly ServiceId UnknownService = new("unlisted");
 
     private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
 
@@ -50,6 +50,6 @@ internal sealed record PolicedTask(
         view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)
             .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
-            ? new PolicedTask(task.Task, Unlisted, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)
+            ? new PolicedTask(task.Task, UnknownService, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)
             : null;
 }

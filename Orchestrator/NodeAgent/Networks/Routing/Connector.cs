@@ -12,9 +12,9 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// namespace for overlay traffic. The only state is in the kernel: each interface's alias is its serialized
 /// <see cref="Attachment"/>, and <see cref="RepairAsync"/> derives the router's nftables sets from the interfaces.
 /// </summary>
-/// <param name="router">path of the router's network namespace</param>
-/// <param name="host">a PID in the host's network namespace, where the Docker engine takes interfaces from</param>
-public sealed class Connector(NetworkPrograms programs, string router, int host) : IDisposable
+/// <param name="routerNetns">path of the router's network namespace</param>
+/// <param name="hostPid">a PID in the host's network namespace, where the Docker engine takes interfaces from</param>
+public sealed class Connector(NetworkPrograms programs, string routerNetns, int hostPid) : IDisposable
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
@@ -35,7 +35,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     public async Task<string> JoinAsync(
         string endpoint, Attachment attachment, PhysicalAddress? mac, CancellationToken ct)
     {
-        var pair = VethPair.OfContainer(endpoint, host, attachment);
+        var pair = VethPair.OfContainer(endpoint, hostPid, attachment);
         if (mac is not null)
             pair = pair with { Mac = string.Join(':', mac.GetAddressBytes().Select(part => $"{part:x2}")) };
         await CreateAsync(pair, _ => Task.CompletedTask, ct);
@@ -111,31 +111,31 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
             _queuedRepair = null;
 
         // List the sets first: a join creates its interface before it adds set elements.
-        var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListAsync(set, CancellationToken.None)));
+        var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListSetAsync(set, CancellationToken.None)));
         var links = await LinksAsync(CancellationToken.None);
         var changes = AttachedSets.Read(sets).Changes(links);
         if (changes.Length > 0)
-            await programs.RunAsync(router, Nft, changes, CancellationToken.None);
+            await programs.RunAsync(routerNetns, Nft, changes, CancellationToken.None);
     }
 
     /// <summary>Creates the pair. On failure, completes the partial pair; if that fails too, recreates it.</summary>
     private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
     {
-        if (await SetupErrorAsync(exists: false) is null || await SetupErrorAsync(exists: true) is null)
+        if (await TrySetUpAsync(exists: false) is null || await TrySetUpAsync(exists: true) is null)
             return;
         await DeleteLinksAsync(pair.Outer, ct);
-        if (await SetupErrorAsync(exists: false) is { } error)
+        if (await TrySetUpAsync(exists: false) is { } error)
         {
             await DeleteLinksAsync(pair.Outer, ct);
             throw new NetworkException($"cannot join the network: {error.Message}", error);
         }
 
-        async Task<NetworkException?> SetupErrorAsync(bool exists)
+        async Task<NetworkException?> TrySetUpAsync(bool exists)
         {
             try
             {
                 var linking = LinkAsync(exists);
-                await Task.WhenAll(linking, programs.RunAfterAsync(linking, router, Nft, pair.NftCommands(), ct));
+                await Task.WhenAll(linking, programs.RunAfterAsync(linking, routerNetns, Nft, pair.NftCommands(), ct));
                 await configure(ct);
                 return null;
             }
@@ -147,37 +147,37 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
 
         async Task LinkAsync(bool exists)
         {
-            await programs.RunAsync(router, Ip, pair.RouterCommands(exists), ct);
+            await programs.RunAsync(routerNetns, Ip, pair.RouterCommands(exists), ct);
             await ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address))
-                .AttachAsync(programs, router, pair.Outer, ct);
+                .AttachAsync(programs, routerNetns, pair.Outer, ct);
         }
     }
 
     private async Task DeleteLinksAsync(string prefix, CancellationToken ct)
     {
-        if (!File.Exists(router))
+        if (!File.Exists(routerNetns))
             return;
-        foreach (var name in await JoinedAsync())
+        foreach (var name in await MatchingLinksAsync())
             try
             {
-                await programs.RunAsync(router, ["ip", "link", "del", name], "", ct);
+                await programs.RunAsync(routerNetns, ["ip", "link", "del", name], "", ct);
             }
             catch (NetworkException)
             {
                 // The interface may have disappeared with its task's namespace.
-                if ((await JoinedAsync()).Contains(name))
+                if ((await MatchingLinksAsync()).Contains(name))
                     throw;
             }
         await RepairAsync(ct);
 
-        async Task<string[]> JoinedAsync() =>
+        async Task<string[]> MatchingLinksAsync() =>
             [.. (await LinksAsync(ct)).Keys.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))];
     }
 
     /// <returns>the aliases of the router's interfaces to tasks, by name</returns>
     private async Task<Dictionary<string, string>> LinksAsync(CancellationToken ct)
     {
-        var output = await programs.RunAsync(router, ["ip", "-j", "link", "show", "type", "veth"], "", ct);
+        var output = await programs.RunAsync(routerNetns, ["ip", "-j", "link", "show", "type", "veth"], "", ct);
         using var links = JsonDocument.Parse(output);
         return links.RootElement.EnumerateArray()
             .Select(link => (Name: link.GetProperty("ifname").GetString()!, Link: link))
@@ -187,9 +187,9 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
                 link => link.Link.TryGetProperty("ifalias", out var alias) ? alias.GetString()! : "");
     }
 
-    private Task<string> ListAsync(string set, CancellationToken ct)
+    private Task<string> ListSetAsync(string set, CancellationToken ct)
     {
         var kind = set == AttachedSets.From ? "map" : "set";
-        return programs.RunAsync(router, ["nft", "-j", "list", kind, "inet", "sn", set], "", ct);
+        return programs.RunAsync(routerNetns, ["nft", "-j", "list", kind, "inet", "sn", set], "", ct);
     }
 }

@@ -19,16 +19,16 @@ internal static class NameChain
     {
         var (ip, family) = address.AddressFamily == AddressFamily.InterNetwork ? ("ip", "ipv4") : ("ip6", "ipv6");
         var tasks = backends.TasksOf(name).Where(task => task.IsPublished && AddressOf(task).Length > 0).ToArray();
-        var meshed = MeshedServices(name, address, backends, mesh);
+        var meshServicesByPort = MeshedServices(name, address, backends, mesh);
         var rules = new StringBuilder();
         var forwardsAllPorts = name.Spec.Ports.IsEmpty; // then only the mesh's ports need rules of their own
-        foreach (var port in forwardsAllPorts ? meshed.Select(services => services.Key) : name.Spec.Ports)
+        foreach (var port in forwardsAllPorts ? meshServicesByPort.Select(services => services.Key) : name.Spec.Ports)
         {
-            var unmeshed = Array.FindAll(tasks, task => !meshed[port].Contains(task.Service.Id));
+            var unmeshed = Array.FindAll(tasks, task => !meshServicesByPort[port].Contains(task.Service.Id));
             var meshedCount = tasks.Length - unmeshed.Length;
-            var usesProxy = meshed.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even without any task
+            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even without any task
             if (usesProxy)
-                rules.Append(ShareOf(port, meshedCount)).Append(ProxyRules.Mesh(port.Port, ip, mesh.HasSocketMatch));
+                rules.Append(MatchFraction(port, meshedCount)).Append(ProxyRules.MeshRules(port.Port, ip, mesh.HasSocketMatch));
 
             // Tasks in the mesh get direct connections only while the proxy is down.
             var direct = unmeshed.Length > 0 ? unmeshed : tasks;
@@ -36,24 +36,24 @@ internal static class NameChain
                 rules.Append(DirectRule(port, direct)).Append('\n');
         }
         if (forwardsAllPorts && tasks.Length > 0)
-            rules.Append(RouterState.Dnat("", ip, Balance(tasks, "")));
+            rules.Append(RouterState.Dnat("", ip, BalancingExpression(tasks, "")));
         return rules.ToString();
 
         string DirectRule(MappedPort port, NameBackend[] targets)
         {
             var match = $"meta nfproto {family} meta l4proto {ProtocolName.Of(port.Protocol)} th dport {port.Port} ";
-            var to = Balance(targets, $" . {port.TargetPort}");
+            var to = BalancingExpression(targets, $" . {port.TargetPort}");
             return RouterState.Dnat(match, ip, targets.Length == 1 ? Balancing.OnlyEndpoint(to) : to);
         }
 
         string AddressOf(NameBackend task) => ip == "ip" ? task.Address.Address : task.Address.Address6;
 
-        string Balance(NameBackend[] among, string suffix) => name.Spec.BySource
+        string BalancingExpression(NameBackend[] among, string suffix) => name.Spec.BySource
             ? Balancing.BySource([.. among.Select(AddressOf)], ip, suffix)
             : Balancing.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
 
         // Matches part/total of the connections. The port comes first, so that only its own advance the counter.
-        string ShareOf(MappedPort port, int part) => part == tasks.Length ? ""
+        string MatchFraction(MappedPort port, int part) => part == tasks.Length ? ""
             : $"meta nfproto {family} tcp dport {port.Port} "
                 + Balancing.Share(part, tasks.Length, name.Spec.BySource, ip);
     }

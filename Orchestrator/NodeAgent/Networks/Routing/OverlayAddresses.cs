@@ -42,10 +42,10 @@ internal static class OverlayAddresses
     /// <summary>The source MAC when a node's tasks call published ports. Version 0.2 does not recognize it.</summary>
     internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The prefix length of <see cref="Hop4"/>, which is a router's address on the VXLAN network.</summary>
-    internal const int HopPrefix = 18;
+    /// <summary>The prefix length of <see cref="NextHop4"/>, which is a router's address on the VXLAN network.</summary>
+    internal const int NextHopPrefix = 18;
 
-    internal static string Hop4(int node) => $"169.254.{node >> 8}.{node & 255}";
+    internal static string NextHop4(int node) => $"169.254.{node >> 8}.{node & 255}";
 
-    internal static string Hop6(int node) => $"fe80::{node:x}";
+    internal static string NextHop6(int node) => $"fe80::{node:x}";
 }

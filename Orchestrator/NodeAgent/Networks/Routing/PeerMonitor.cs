@@ -11,9 +11,9 @@ internal sealed class PeerMonitor
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(4);
 
-    private HashSet<int> _unresponsive = [];
+    private HashSet<int> _unresponsiveLastRound = [];
 
-    public TimeSpan NextDelay => _unresponsive.Count == 0 ? Interval : RetryInterval;
+    public TimeSpan NextDelay => _unresponsiveLastRound.Count == 0 ? Interval : RetryInterval;
 
     /// <summary>Only nodes with tasks: others may lack the router, the network namespace that answers pings.</summary>
     public static ImmutableArray<int> PeersIn(NetworkView view) =>
@@ -26,21 +26,21 @@ internal sealed class PeerMonitor
     /// <inheritdoc cref="Record"/>
     /// <exception cref="NetworkException">this host cannot send probes</exception>
     public async Task<ImmutableArray<int>> ProbeAsync(
-        string router, NetworkView view, TimeProvider time, CancellationToken ct)
+        string routerNetnsPath, NetworkView view, TimeProvider time, CancellationToken ct)
     {
         var peers = PeersIn(view);
         var responses = peers.IsEmpty
             ? []
             : await RouterPing.SendAsync(
-                router, peers.Select(peer => new Echo(peer, RouterPing.MinBytes)), Tries, time, ct);
+                routerNetnsPath, peers.Select(peer => new Echo(peer, RouterPing.MinBytes)), Tries, time, ct);
         return Record(peers.Except(responses.Select(echo => echo.Node)));
     }
 
     /// <returns>the nodes that missed two rounds in a row; a new node may not have its routes yet</returns>
     public ImmutableArray<int> Record(IEnumerable<int> unresponsive)
     {
-        var earlier = _unresponsive;
-        _unresponsive = [.. unresponsive];
-        return [.. _unresponsive.Intersect(earlier).Order()];
+        var earlier = _unresponsiveLastRound;
+        _unresponsiveLastRound = [.. unresponsive];
+        return [.. _unresponsiveLastRound.Intersect(earlier).Order()];
     }
 }

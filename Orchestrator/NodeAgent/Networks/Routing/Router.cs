@@ -65,7 +65,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal async Task<RouterObservation> ObserveAsync(CancellationToken ct)
     {
         var owner = await OwnerAsync(ct);
-        if (!IsOurs(owner))
+        if (!MayManage(owner))
             throw new NetworkException(
                 $"the networks of this host belong to the daemon with the data directory {owner}: only one daemon per "
                 + "host can manage networks");
@@ -118,7 +118,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {vxlan.Port}{local} nolearning\n", ct);
         await FrameAddresses.InstallAsync(programs, netns.Path, ct);
         await programs.RunAsync(netns.Path, Ip, $"""
-            addr add {OverlayAddresses.Hop4(vxlan.Self)}/{OverlayAddresses.HopPrefix} dev vx0
+            addr add {OverlayAddresses.NextHop4(vxlan.Self)}/{OverlayAddresses.NextHopPrefix} dev vx0
             link set vx0 up
             neigh replace {VxlanNextHop} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
             route replace default via {VxlanNextHop} dev vx0 onlink table 100
@@ -141,19 +141,19 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Lists the existing nftables chains, routes to other nodes, and gateway addresses.</summary>
     internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
     {
-        var left = new SortedDictionary<string, KernelEntry>(StringComparer.Ordinal);
+        var entries = new SortedDictionary<string, KernelEntry>(StringComparer.Ordinal);
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
             foreach (var route in await ReadAsync(["ip", family, "-j", "route", "show", "dev", "vx0"], ct))
                 if (Text(route, "gateway") is { Length: > 0 } hop && IPAddress.TryParse(Text(route, "dst"), out var to))
-                    left[$"route {to}"] = new KernelEntry("", $"route del {to} via {hop} dev vx0", hop);
+                    entries[$"route {to}"] = new KernelEntry("", $"route del {to} via {hop} dev vx0", hop);
         foreach (var device in await ReadAsync(["ip", "-4", "-j", "addr", "show", "dev", "lo"], ct))
             foreach (var address in device.GetProperty("addr_info").EnumerateArray())
             {
-                var own = Text(address, "local");
-                if (own != OverlayAddresses.DnsAddress && own != "127.0.0.1")
-                    left[$"addr {own}"] = new KernelEntry("", $"addr del {own}/32 dev lo");
+                var gateway = Text(address, "local");
+                if (gateway != OverlayAddresses.DnsAddress && gateway != "127.0.0.1")
+                    entries[$"addr {gateway}"] = new KernelEntry("", $"addr del {gateway}/32 dev lo");
             }
-        return new RouterLeftovers(await ListChainsAsync(ct), left);
+        return new RouterLeftovers(await ListChainsAsync(ct), entries);
     }
 
     private async Task<ImmutableArray<string>> ListChainsAsync(CancellationToken ct)
@@ -168,7 +168,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     }
 
     /// <returns>whether no other daemon manages the host's networks</returns>
-    internal async Task<bool> IsFreeAsync(CancellationToken ct) => IsOurs(await OwnerAsync(ct));
+    internal async Task<bool> IsFreeAsync(CancellationToken ct) => MayManage(await OwnerAsync(ct));
 
     /// <summary>Removes the router, if it exists.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
@@ -193,7 +193,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
     /// <summary>Also true if the owner's data directory is gone, because that daemon will not return.</summary>
-    private bool IsOurs(string? owner) => owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
+    private bool MayManage(string? owner) => owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
 
     /// <summary>Idempotent. <see cref="Uplink"/> adds the addresses and routes that depend on the host.</summary>
     private async Task ConfigureAsync(CancellationToken ct)
@@ -246,9 +246,9 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         }
     }
 
-    private async Task<Dictionary<string, Device>> DevicesAsync(string where, CancellationToken ct)
+    private async Task<Dictionary<string, Device>> DevicesAsync(string netnsPath, CancellationToken ct)
     {
-        var links = await programs.RunAsync(where, ["ip", "-j", "link", "show"], "", ct);
+        var links = await programs.RunAsync(netnsPath, ["ip", "-j", "link", "show"], "", ct);
         using var document = JsonDocument.Parse(links);
         return document.RootElement.EnumerateArray().Where(item => item.TryGetProperty("ifname", out _))
             .ToDictionary(item => Text(item, "ifname"), item => new Device(

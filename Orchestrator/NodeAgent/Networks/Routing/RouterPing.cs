@@ -72,7 +72,7 @@ internal static class RouterPing
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), Checksum(message));
         try
         {
-            socket.SendTo(message, new IPEndPoint(IPAddress.Parse(OverlayAddresses.Hop4(request.Node)), 0));
+            socket.SendTo(message, new IPEndPoint(IPAddress.Parse(OverlayAddresses.NextHop4(request.Node)), 0));
         }
         catch (SocketException)
         {

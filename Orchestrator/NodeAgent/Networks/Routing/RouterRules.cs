@@ -63,7 +63,7 @@ internal static class RouterRules
 
     /// <summary>The sets that <see cref="Connector"/> fills from the interfaces, and the <see cref="DnsServers"/>,
     /// which the engine queries from inside standalone containers. Those queries go to cluster DNS instead.</summary>
-    private const string Attached = """
+    private const string InterfaceSets = """
         add set inet sn own4 { type ifname . ipv4_addr; }
         add set inet sn own6 { type ifname . ipv6_addr; }
         add set inet sn hairpin4 { type ipv4_addr . ipv4_addr; }
@@ -161,7 +161,7 @@ internal static class RouterRules
     /// <summary>Needs the table of <see cref="FrameAddresses"/>.</summary>
     internal static string Text() => "add table inet sn\nflush table inet sn\n" + FrameAddresses.RemoveEgressChain
         + string.Concat(Sets.Select(set => $"add {set.Kind} {set.Name} {{ {set.Type} }}\n"))
-        + Attached + Chains;
+        + InterfaceSets + Chains;
 }
 
 /// <summary>A set or map of nftables.</summary>

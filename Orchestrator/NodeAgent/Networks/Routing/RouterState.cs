@@ -40,9 +40,9 @@ internal sealed record RouterState(
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
             state.AddTaskRoutes(task);
-        var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
-        state.AddLoadBalancing(view, serving, overlays, mesh ?? MeshRedirect.None);
-        state.AddStaleAddressRedirects(view, serving);
+        var ready = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
+        state.AddLoadBalancing(view, ready, overlays, mesh ?? MeshRedirect.None);
+        state.AddStaleAddressRedirects(view, ready);
         foreach (var port in published)
             state.AddHostPort(port);
         foreach (var routeKey in state.Routes.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
@@ -55,7 +55,7 @@ internal sealed record RouterState(
     /// stopping task, and their connections keep using its address.
     /// </summary>
     /// <returns>the addresses of the kept routes</returns>
-    internal HashSet<IPAddress> KeepFormerRoutes(SortedDictionary<string, KernelEntry> before)
+    internal HashSet<IPAddress> KeepRoutesToRemovedTasks(SortedDictionary<string, KernelEntry> before)
     {
         var hops = Routes.Values.Select(route => route.Hop).Where(hop => hop.Length > 0).ToHashSet();
         var kept = new HashSet<IPAddress>();
@@ -71,11 +71,11 @@ internal sealed record RouterState(
 
     /// <summary>Order matters: SYN drops extend the services' chains, and the gateway gets only free ports.</summary>
     private void AddLoadBalancing(
-        NetworkView view, ILookup<ServiceId, RoutedTask> serving, Dictionary<NetworkId, RoutedNetwork> local,
+        NetworkView view, ILookup<ServiceId, RoutedTask> ready, Dictionary<NetworkId, RoutedNetwork> local,
         MeshRedirect mesh)
     {
         foreach (var service in view.Services.Values)
-            AddService(service, serving[service.Id], view, local, mesh);
+            AddService(service, ready[service.Id], view, local, mesh);
         foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             AddVip(route.Address, route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}"));
         AddSynDrops(view);
@@ -98,7 +98,7 @@ internal sealed record RouterState(
         Elements.Add(new RuleElement(
             "inet sn node_of", OverlayAddresses.CallerMac(number), $"{RouterRules.CallerMark + number}"));
         Elements.Add(new RuleElement($"{FrameAddresses.Table} mac_of", $"{number}", mac));
-        foreach (var hop in new[] { OverlayAddresses.Hop4(number), OverlayAddresses.Hop6(number) })
+        foreach (var hop in new[] { OverlayAddresses.NextHop4(number), OverlayAddresses.NextHop6(number) })
             Routes[$"neigh {hop}"] = new KernelEntry(
                 $"neigh replace {hop} lladdr {mac} dev vx0 nud permanent", $"neigh del {hop} dev vx0");
         var end = DataTransport.EndpointOf(node, address, view);
@@ -129,7 +129,7 @@ internal sealed record RouterState(
     {
         foreach (var address in task.Addresses.SelectMany(IpsOf))
         {
-            var hop = Family(address) == 4 ? OverlayAddresses.Hop4(task.Node) : OverlayAddresses.Hop6(task.Node);
+            var hop = Family(address) == 4 ? OverlayAddresses.NextHop4(task.Node) : OverlayAddresses.NextHop6(task.Node);
             var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
 
             // The delete names the next hop, because a local interface may have the address by then.
@@ -138,30 +138,30 @@ internal sealed record RouterState(
     }
 
     private void AddService(
-        RoutedService service, IEnumerable<RoutedTask> serving, NetworkView view,
+        RoutedService service, IEnumerable<RoutedTask> ready, NetworkView view,
         Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
         var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
-        var backends = starting is null ? serving : serving.DefaultIfEmpty(starting); // only while none is ready
+        var backends = starting is null ? ready : ready.DefaultIfEmpty(starting); // only while none is ready
         foreach (var endpoint in service.Endpoints.Where(endpoint => local.ContainsKey(endpoint.Network)))
             AddVipChains(service, endpoint, backends, view.Self, mesh);
         foreach (var port in service.Ports.Where(port => port.Published > 0))
-            AddPublished(service, port, serving, view.Self);
+            AddPublished(service, port, ready, view.Self);
     }
 
     private void AddVipChains(
-        RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshRedirect mesh)
+        RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> ready, int self, MeshRedirect mesh)
     {
-        var targets = Targets(serving, endpoint.Network);
+        var targets = Targets(ready, endpoint.Network);
         foreach (var text in new[] { endpoint.Address, endpoint.Address6 })
         {
             if (Ip(text) is not { } address)
                 continue;
-            var (family, chain) = (Family(address), VirtualChain(address));
+            var (family, chain) = (Family(address), VipChain(address));
             var backends = targets.Where(ip => Family(ip) == family).Select(ip => $"{ip}").ToArray();
             var rules = string.Concat((service.Http?.MeshPorts ?? []) // the service mesh takes its ports first
                 .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
-                .Select(port => ProxyRules.Mesh(port, IpKeyword(address), mesh.HasSocketMatch)));
+                .Select(port => ProxyRules.MeshRules(port, IpKeyword(address), mesh.HasSocketMatch)));
             if (backends.Length > 0)
                 rules += Dnat("", IpKeyword(address), service.BySource
                     ? Balancing.BySource(backends, IpKeyword(address))
@@ -183,19 +183,19 @@ internal sealed record RouterState(
             var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(IpsOf)
                 .Select(address => $"{IpKeyword(address)} saddr {address} accept\n"));
             var addresses = service.Endpoints.SelectMany(at => new[] { Ip(at.Address), Ip(at.Address6) });
-            foreach (var chain in addresses.OfType<IPAddress>().Select(VirtualChain).Where(Chains.ContainsKey))
+            foreach (var chain in addresses.OfType<IPAddress>().Select(VipChain).Where(Chains.ContainsKey))
                 Chains[chain] = $"{Chains[chain].TrimEnd()}\n{own}meta l4proto tcp drop".TrimStart();
         }
     }
 
     private void AddVip(IPAddress address, string rules)
     {
-        var chain = VirtualChain(address);
+        var chain = VipChain(address);
         Chains[chain] = rules;
         Elements.Add(new RuleElement($"inet sn vip{Family(address)}", $"{address}", $"goto {chain}"));
     }
 
-    private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
+    private static string VipChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
 
     private void AddServiceNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
@@ -204,7 +204,7 @@ internal sealed record RouterState(
             if (name.Address is { } vip && local.TryGetValue(vip.Network, out var network))
                 foreach (var address in IpsOf(vip).Where(address => Family(address) == 4 || !network.HidesIpv6))
                 {
-                    var seed = $"{view.Self} {VirtualChain(address)}";
+                    var seed = $"{view.Self} {VipChain(address)}";
                     AddVip(address, NameChain.Of(name, address, backends, mesh, seed));
                 }
     }
@@ -213,17 +213,17 @@ internal sealed record RouterState(
     private void AddGateway(uint port, NetworkView view)
     {
         var chain = $"pub_tcp_{port}";
-        if (Chains.TryAdd(chain, ProxyRules.Gateway(port, view)))
+        if (Chains.TryAdd(chain, ProxyRules.GatewayRules(port, view)))
             Elements.Add(new RuleElement("inet sn pub", $"tcp . {port}", $"goto {chain}"));
     }
 
-    private void AddPublished(RoutedService service, PortConfig port, IEnumerable<RoutedTask> serving, int self)
+    private void AddPublished(RoutedService service, PortConfig port, IEnumerable<RoutedTask> ready, int self)
     {
         var protocol = ProtocolName.Of(port.Protocol);
         var chain = $"pub_{protocol}_{port.Published}";
         var rules = new List<string>();
         var targets = (
-            from task in serving
+            from task in ready
             let target = TargetOf(task, port)
             where target > 0
             from address in IngressIpsOf(task)
@@ -240,15 +240,15 @@ internal sealed record RouterState(
     }
 
     /// <summary>Other nodes may still send clients to a removed or unready task: redirect to a ready one.</summary>
-    private void AddStaleAddressRedirects(NetworkView view, ILookup<ServiceId, RoutedTask> serving)
+    private void AddStaleAddressRedirects(NetworkView view, ILookup<ServiceId, RoutedTask> ready)
     {
-        foreach (var stale in FormerIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
+        foreach (var stale in StaleIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
             if (view.Services.GetValueOrDefault(stale.Key.Value) is { } owner && CanRedirect(owner))
-                AddRedirects(stale, serving[stale.Key].Where(task => task.Node == view.Self), view.Self);
+                AddRedirects(stale, ready[stale.Key].Where(task => task.Node == view.Self), view.Self);
     }
 
     /// <summary>Addresses of removed or unready local tasks for published ports, each with its last service.</summary>
-    private static Dictionary<IPAddress, ServiceId> FormerIngressIps(NetworkView view)
+    private static Dictionary<IPAddress, ServiceId> StaleIngressIps(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
         foreach (var task in view.RemovedTasks)
@@ -267,9 +267,9 @@ internal sealed record RouterState(
     private static bool CanRedirect(RoutedService service) =>
         service.Ports.Any(port => port.Published > 0) && !service.Ports.Any(port => SlotTargets.IsSlotPort(port.Name));
 
-    private void AddRedirects(IGrouping<ServiceId, IPAddress> former, IEnumerable<RoutedTask> serving, int self)
+    private void AddRedirects(IGrouping<ServiceId, IPAddress> former, IEnumerable<RoutedTask> ready, int self)
     {
-        foreach (var targets in serving.SelectMany(IngressIpsOf).GroupBy(Family))
+        foreach (var targets in ready.SelectMany(IngressIpsOf).GroupBy(Family))
         {
             var chain = $"former_{former.Key}_{targets.Key}";
             Chains[chain] = Dnat("", IpKeyword(targets.First()),

@@ -13,9 +13,9 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
     /// <summary>The in-tunnel address, if version 0.3 or earlier has assigned it to the device.</summary>
-    private IPAddress? _legacy;
+    private IPAddress? _legacyAddress;
 
-    private string Rule => $"iif {settings.TunnelDevice} table {RoutingTable}";
+    private string RoutingRule => $"iif {settings.TunnelDevice} table {RoutingTable}";
 
     private string KeyFile => Path.Combine(settings.Directory, "wireguard");
 
@@ -43,7 +43,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         NetworkView view, IPAddress local, int mtu, ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
         var existing = devices.FirstOrDefault(device => device.Name == settings.TunnelDevice);
-        _legacy = null;
+        _legacyAddress = null;
         if (!DataTransport.Encrypts(view))
         {
             if (existing is not null)
@@ -56,20 +56,20 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         await programs.RunAsync(
             settings.HostNetns, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
         var family = local.AddressFamily;
-        var own = $"{TunnelAddresses.OnHost(view.Self, family)}/{TunnelAddresses.HostRange(family).PrefixLength}";
+        var address = $"{TunnelAddresses.OnHost(view.Self, family)}/{TunnelAddresses.HostRange(family).PrefixLength}";
         await IpAsync(family, $"""
             link set {settings.TunnelDevice} mtu {mtu - DataTransport.Overhead} up
-            addr replace {own} dev {settings.TunnelDevice}
+            addr replace {address} dev {settings.TunnelDevice}
             route replace local default dev {settings.TunnelDevice} table {RoutingTable}
             """, ct);
 
         // The nftables rules below translate packets' addresses (see TunnelAddresses). If a firewall reload removes
         // them, this rule still delivers packets. systemd-networkd deletes foreign rules not of protocol "kernel".
         if (!await HasRuleAsync(family, ct))
-            await IpAsync(family, $"rule add {Rule} protocol kernel", ct);
+            await IpAsync(family, $"rule add {RoutingRule} protocol kernel", ct);
         await programs.RunAsync(
             settings.HostNetns, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
-        _legacy = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
+        _legacyAddress = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
 
         // Loose rp_filter: decrypted packets have the nodes' addresses, which are routed through other devices.
         await programs.RunAsync(
@@ -80,13 +80,13 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Removes the address and routes of version 0.3, once overlay traffic no longer uses them.</summary>
     internal async Task RemoveLegacyAsync(CancellationToken ct)
     {
-        if (_legacy is null)
+        if (_legacyAddress is null)
             return;
-        await IpAsync(_legacy.AddressFamily, $"""
+        await IpAsync(_legacyAddress.AddressFamily, $"""
             route flush dev {settings.TunnelDevice} protocol boot
-            addr del {_legacy}/{_legacy.GetAddressBytes().Length * 8} dev {settings.TunnelDevice}
+            addr del {_legacyAddress}/{_legacyAddress.GetAddressBytes().Length * 8} dev {settings.TunnelDevice}
             """, ct);
-        _legacy = null;
+        _legacyAddress = null;
     }
 
     internal async Task RemoveAsync(ImmutableArray<HostDevice> devices, CancellationToken ct)
@@ -97,11 +97,11 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             settings.HostNetns, Nft, $"add table {TunnelAddresses.Table}\ndelete table {TunnelAddresses.Table}\n", ct);
         foreach (var family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 })
             if ((family == AddressFamily.InterNetwork || settings.HasIpv6) && await HasRuleAsync(family, ct))
-                await IpAsync(family, $"rule del {Rule}", ct);
+                await IpAsync(family, $"rule del {RoutingRule}", ct);
     }
 
     private async Task<bool> HasRuleAsync(AddressFamily family, CancellationToken ct) =>
-        (await IpAsync(family, $"rule show {Rule}", ct)).Length > 0;
+        (await IpAsync(family, $"rule show {RoutingRule}", ct)).Length > 0;
 
     private Task<string> IpAsync(AddressFamily family, string commands, CancellationToken ct) => programs.RunAsync(
         settings.HostNetns, ["ip", family == AddressFamily.InterNetwork ? "-4" : "-6", "-batch", "-"], commands + "\n",

@@ -27,7 +27,7 @@ internal static class TunnelAddresses
             : $"fd77:6e5c:91a3::2:{node:x}");
 
     internal static IPAddress OnWire(int node, AddressFamily family) => IPAddress.Parse(
-        family == AddressFamily.InterNetwork ? OverlayAddresses.Hop4(node) : $"fd77::2:{node:x}");
+        family == AddressFamily.InterNetwork ? OverlayAddresses.NextHop4(node) : $"fd77::2:{node:x}");
 
     /// <summary>
     /// For <c>nft -f</c>. An element depends only on the node's number and is never deleted, so no packet finds a map

@@ -17,7 +17,7 @@ internal sealed partial class ContainerCreator(
 
     private readonly ImageFetcher _images = new(client, time, images);
     private readonly SharedContainers _shared = new(client, cluster);
-    private readonly NetworkJoins _joins = new(client);
+    private readonly NetworkJoins _networkJoins = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
     private readonly VolumeSetup _volumeSetup = new(client);
 
@@ -33,29 +33,29 @@ internal sealed partial class ContainerCreator(
         var api = await client.NegotiateAsync(ct);
         var emulatesSubpaths = SubpathMounts.AreEmulated(task, api);
         var body = emulatesSubpaths
-            ? SubpathMounts.Map(task, api, Subpaths.PinsOf(task.Name))
+            ? SubpathMounts.Map(task, api, Subpaths.PinDirectoryOf(task.Name))
             : ContainerMapper.Map(task, api);
         if (PushedReference.IsPushed(task.Container.Image)) // pushed to the nodes instead of a registry
             body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         await PrepareImageAsync(task, body, ct);
-        var sources = await _shared.FindAsync(task.Shared, ct); // containers whose network or volumes the task shares
-        ContainerMapper.AddShared(body.HostConfig!, sources);
+        var sharedContainers = await _shared.FindAsync(task.Shared, ct); // containers whose network or volumes the task shares
+        ContainerMapper.AddShared(body.HostConfig!, sharedContainers);
         Dictionary<string, EndpointSettings> toConnect = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
             toConnect = ContainerMapper.AddNetworks(
                 body, task.Networks, await Networks.CreateAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
-        await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
+        await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
         var volumes = await _volumeSetup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
-            task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sources, ct));
+            task, volumes, emulatesSubpaths, () => CreateWithSharedAsync(task, body, sharedContainers, ct));
         // Checked again: another task may have created the volume while the image was pulled.
-        await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
+        await EngineSecurity.RequireSafeVolumesAsync(client, task, sharedContainers, ct);
         await VolumeSetup.ApplyAsync(task, volumes, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
-        await _joins.JoinAsync(id, toConnect, ct);
+        await _networkJoins.JoinAsync(id, toConnect, ct);
         return id;
     }
 
@@ -87,16 +87,16 @@ internal sealed partial class ContainerCreator(
 
     /// <summary>Engines report a just-removed shared container with various errors, so it is looked up again.</summary>
     private async Task<string> CreateWithSharedAsync(
-        RuntimeTask task, CreateContainerParameters body, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
+        RuntimeTask task, CreateContainerParameters body, IReadOnlyList<SharedContainer> sharedContainers, CancellationToken ct)
     {
         try
         {
             return await CreateOrAdoptAsync(task, body, ct);
         }
-        catch (RuntimeException e) when (sources.Count > 0 && e.Status() is not null)
+        catch (RuntimeException e) when (sharedContainers.Count > 0 && e.Status() is not null)
         {
             var current = await _shared.FindAsync(task.Shared, ct);
-            if (current.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
+            if (current.Select(source => source.Id).SequenceEqual(sharedContainers.Select(source => source.Id)))
                 throw;
             throw new RuntimeException(RuntimeFailure.Pending,
                 $"a container whose network or volumes this task shares was just replaced: {e.Message}", e);

@@ -63,7 +63,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     private async Task<int> RelayAsync(NetworkStream stream, ExecStreamRequest request, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var inputs = Task.WhenAll(SendInputAsync(stream, request, stop.Token), ControlAsync(request, stop.Token));
+        var inputs = Task.WhenAll(SendInputAsync(stream, request, stop.Token), ForwardSignalsAndResizesAsync(request, stop.Token));
         try
         {
             await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);
@@ -138,7 +138,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             stream.Socket.Shutdown(SocketShutdown.Send);
     }
 
-    private async Task ControlAsync(ExecStreamRequest request, CancellationToken ct)
+    private async Task ForwardSignalsAndResizesAsync(ExecStreamRequest request, CancellationToken ct)
     {
         // The oldest supported engine ignores the size in the start request.
         if (request.Tty && await engine.NegotiateAsync(ct) == EngineClient.OldestApi)

@@ -48,7 +48,7 @@ public sealed class DockerRuntime(
     private NodeDescription? _description;
     private long? _imagesReadAt;
     private ImmutableArray<string> _images = [];
-    private ImmutableArray<EngineVolume> _inventory = [];
+    private ImmutableArray<EngineVolume> _volumeInventory = [];
     private ImmutableArray<string> _managedDrivers = [];
 
     public string Kind => KindName;
@@ -145,7 +145,7 @@ public sealed class DockerRuntime(
             (docker, token) => docker.Containers.RemoveContainerAsync(containerId, options, token), ChangeTimeout, ct);
         _owned.Remove(containerId);
         _creator.Subpaths.Release(containerId);
-        await _creator.Networks.ReleaseAsync(ct);
+        await _creator.Networks.RetryPruneAsync(ct);
     }
 
     public async Task<ExecResult> ExecuteAsync(
@@ -273,7 +273,7 @@ public sealed class DockerRuntime(
         {
             Images = await GetImagesAsync(ct),
             Plugins = [.. description.Plugins.Union(_managedDrivers).Order(StringComparer.Ordinal)],
-            Volumes = _inventory.IsEmpty ? null : new VolumeInventory { Volumes = _inventory },
+            Volumes = _volumeInventory.IsEmpty ? null : new VolumeInventory { Volumes = _volumeInventory },
         };
     }
 
@@ -283,7 +283,7 @@ public sealed class DockerRuntime(
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            _inventory = await _volumes.ListAsync(linked.Token);
+            _volumeInventory = await _volumes.ListAsync(linked.Token);
             _managedDrivers = await _volumes.ListManagedDriversAsync(linked.Token);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException && !ct.IsCancellationRequested)

@@ -47,7 +47,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
         foreach (var listed in await ContainersAsync(await NetworksAsync(ct), all: true, ct))
         {
             if (listed.State != "exited" || ContainerLabels.Owner(listed.Labels, cluster) is not null
-                || await client.FindContainerAsync(listed.ID, ct) is not { } container || !AwaitsDriver(container))
+                || await client.FindContainerAsync(listed.ID, ct) is not { } container || !FailedOnNetworkDriver(container))
                 continue;
             var name = container.Name.TrimStart('/');
             try
@@ -66,7 +66,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
     }
 
     /// <summary>The overlay driver failed its restart. A stopped one has no error; a new one is not "exited".</summary>
-    private static bool AwaitsDriver(ContainerInspectResponse container) =>
+    private static bool FailedOnNetworkDriver(ContainerInspectResponse container) =>
         container.HostConfig?.RestartPolicy?.Name
             is RestartPolicyKind.Always or RestartPolicyKind.UnlessStopped or RestartPolicyKind.OnFailure
         && container.State is { Status: "exited", Error: { } error }

@@ -91,7 +91,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     }
 
     /// <summary>After a container is removed, retries the removal of obsolete networks.</summary>
-    public async Task ReleaseAsync(CancellationToken ct)
+    public async Task RetryPruneAsync(CancellationToken ct)
     {
         if (!_needsPrune)
             return;
@@ -146,13 +146,13 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private async Task<Dictionary<NetworkId, NetworkResponse>> ListAsync(CancellationToken ct)
     {
         var query = new NetworksListParameters { Filters = Filters.Of(("label", [Filters.Label(cluster)])) };
-        return Owned(await client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
+        return IndexClusterNetworks(await client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
     }
 
     private Task<IList<NetworkResponse>> ListAllAsync(CancellationToken ct) =>
         client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
 
-    private Dictionary<NetworkId, NetworkResponse> Owned(IEnumerable<NetworkResponse> listed)
+    private Dictionary<NetworkId, NetworkResponse> IndexClusterNetworks(IEnumerable<NetworkResponse> listed)
     {
         var found = new Dictionary<NetworkId, NetworkResponse>();
         foreach (var network in listed)
@@ -179,9 +179,9 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     {
         using var nameLock = await _creating.EnterAsync(network.Name, ct);
         var existing = await ListAllAsync(ct);
-        if (Owned(existing).TryGetValue(network.Id, out var created))
+        if (IndexClusterNetworks(existing).TryGetValue(network.Id, out var created))
             return created.Name;
-        var request = network.EngineDriver.Length == 0 ? OverlayRequest(network) : ForeignRequest(network, existing);
+        var request = network.EngineDriver.Length == 0 ? OverlayRequest(network) : OtherDriverRequest(network, existing);
         // An engine before API 1.44 would create a second network of the same name. A worker in Swarm mode has Swarm's
         // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
         if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))
@@ -228,7 +228,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     };
 
     /// <summary>Copies a config-only network's settings: a network that refers to it cannot have our labels.</summary>
-    private NetworksCreateParameters ForeignRequest(RuntimeNetwork network, IList<NetworkResponse> existing)
+    private NetworksCreateParameters OtherDriverRequest(RuntimeNetwork network, IList<NetworkResponse> existing)
     {
         var options = network.Options.ToDictionary();
         var request = new NetworksCreateParameters

@@ -41,7 +41,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
     private async Task PumpAsync(ChangeHints hints, CancellationToken ct)
     {
-        var cursor = new Cursor { Nanoseconds = EngineTime.Nanoseconds(time.GetUtcNow() - Overlap) };
+        var cursor = new Cursor { LastEventNanoseconds = EngineTime.Nanoseconds(time.GetUtcNow() - Overlap) };
         while (true)
         {
             try
@@ -51,27 +51,27 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
-                LogBroken(client.Endpoint, e.Message, ++cursor.Failures);
+                LogBroken(client.Endpoint, e.Message, ++cursor.ConsecutiveFailures);
             }
             // The engine may have stopped: a failed listing reveals that early.
             if (cursor.WasConnected)
                 hints.AddAll();
             cursor.WasConnected = false;
-            await Task.Delay(Retry.Delay(Math.Max(1, cursor.Failures), Jitter()), time, ct);
+            await Task.Delay(Retry.Delay(Math.Max(1, cursor.ConsecutiveFailures), Jitter()), time, ct);
         }
     }
 
     private async Task ReadAsync(ChangeHints hints, Cursor cursor, CancellationToken ct)
     {
         var filters = Filters.Write(("type", ["container"]), ("event", Actions), ("label", [Filters.Label(cluster)]));
-        var path = $"events?since={EngineTime.Query(cursor.Nanoseconds)}&filters={filters}";
+        var path = $"events?since={EngineTime.Query(cursor.LastEventNanoseconds)}&filters={filters}";
         await using var stream = await client.OpenAsync(path, ct);
-        (cursor.Failures, cursor.WasConnected) = (0, true);
+        (cursor.ConsecutiveFailures, cursor.WasConnected) = (0, true);
         hints.AddAll();
         await foreach (var change in JsonSerializer.DeserializeAsyncEnumerable(
             stream, EngineJson.Default.Message, topLevelValues: true, ct))
         {
-            cursor.Nanoseconds = Math.Max(cursor.Nanoseconds, change?.TimeNano ?? 0);
+            cursor.LastEventNanoseconds = Math.Max(cursor.LastEventNanoseconds, change?.TimeNano ?? 0);
             if (change?.Actor?.ID is { Length: > 0 } id)
                 hints.Add(id);
         }
@@ -89,9 +89,9 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
     private sealed class Cursor
     {
-        public long Nanoseconds { get; set; }
+        public long LastEventNanoseconds { get; set; }
 
-        public int Failures { get; set; }
+        public int ConsecutiveFailures { get; set; }
 
         public bool WasConnected { get; set; }
     }

@@ -12,8 +12,8 @@ internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
     private const byte Stderr = 2;
 
     private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
-    private readonly Queue<byte[]> _ahead = new();
-    private ReadOnlyMemory<byte> _current;
+    private readonly Queue<byte[]> _readAheadChunks = new();
+    private ReadOnlyMemory<byte> _restOfChunk;
     private byte[]? _aheadBuffer;
     private int _bytesAhead;
     private bool _hasEnded;
@@ -45,19 +45,19 @@ internal sealed class ExecOutput(NetworkStream connection, bool isTerminal)
             var count = await ReceiveAsync(_aheadBuffer, ct);
             _hasEnded = count == 0;
             if (count > 0)
-                _ahead.Enqueue(_aheadBuffer[..count]);
+                _readAheadChunks.Enqueue(_aheadBuffer[..count]);
             _bytesAhead += count;
         }
     }
 
     private async ValueTask<int> ReadAsync(Memory<byte> target, CancellationToken ct)
     {
-        if (_current.IsEmpty && _ahead.TryDequeue(out var next))
-            (_current, _bytesAhead) = (next, _bytesAhead - next.Length);
-        if (Math.Min(target.Length, _current.Length) is var count and > 0)
+        if (_restOfChunk.IsEmpty && _readAheadChunks.TryDequeue(out var next))
+            (_restOfChunk, _bytesAhead) = (next, _bytesAhead - next.Length);
+        if (Math.Min(target.Length, _restOfChunk.Length) is var count and > 0)
         {
-            _current[..count].CopyTo(target);
-            _current = _current[count..];
+            _restOfChunk[..count].CopyTo(target);
+            _restOfChunk = _restOfChunk[count..];
             return count;
         }
         return await ReceiveAsync(target, ct);

@@ -54,7 +54,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         }
         if (await ExistsAsync(image, ct))
             return image;
-        if (await FindCopyAsync(task, ct) is { } copy)
+        if (await FindPeerCopyAsync(task, ct) is { } copy)
             return copy;
         if (task.Pull == PullPolicy.Never)
             throw Missing(task, $"the service's pull policy forbids pulling it ({ServiceOptions.Pull.Label})");
@@ -62,7 +62,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
             throw Missing(task, "an image cannot be pulled by its ID");
         if (await PullOrCopyAsync(task, ct) is { Length: > 0 } error)
             throw Missing(task, $"pulling it failed: {error}");
-        return await FindCopyAsync(task, ct) ?? image;
+        return await FindPeerCopyAsync(task, ct) ?? image;
     }
 
     private Task<string> PullOrCopyAsync(RuntimeTask task, CancellationToken ct)
@@ -73,13 +73,13 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         return _fallback.RunAsync(peer.Image, token => PullAsync(task, force: false, token), CopyAsync, ct);
 
         // Another task of the service may have received the copy in the meantime.
-        async Task<string> CopyAsync(CancellationToken token) => await FindCopyAsync(task, token) is null
+        async Task<string> CopyAsync(CancellationToken token) => await FindPeerCopyAsync(task, token) is null
             ? await store.Requests.RequestAsync(peer, peer.NameInEngine(task.Namespace), token)
             : "";
     }
 
     /// <returns>the tag of the service's <see cref="PeerImage"/>, if this node has it</returns>
-    private async Task<string?> FindCopyAsync(RuntimeTask task, CancellationToken ct)
+    private async Task<string?> FindPeerCopyAsync(RuntimeTask task, CancellationToken ct)
     {
         if (store is null || !PeerImage.CanBeCopied(task.Container.Image))
             return null;
@@ -107,7 +107,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         var startedAt = time.GetTimestamp();
         var progressed = () => _fallback.ReportProgress(task.Container.Image);
         var pull = () => isPresent
-            ? TryPullAsync(task, ct)
+            ? PullWithTimeoutAsync(task, ct)
             : _puller.PullAsync(task.Container.Image, task.RegistryAuth, progressed, ct);
         var error = store is null ? await pull() : await store.TrackPullAsync(task.Container.Image, pull, ct);
         pullLock.Result = new PullOutcome(startedAt, error);
@@ -115,7 +115,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
     }
 
     /// <summary>Best-effort pull: the node has a usable image, so failures are returned, not thrown.</summary>
-    private async Task<string> TryPullAsync(RuntimeTask task, CancellationToken ct)
+    private async Task<string> PullWithTimeoutAsync(RuntimeTask task, CancellationToken ct)
     {
         var registry = ImageName.TryParse(task.Container.Image, out var name) ? name.Registry : "";
         if (_unresponsive.TryGetValue(registry, out var since) && time.GetElapsedTime(since) < Cooldown)

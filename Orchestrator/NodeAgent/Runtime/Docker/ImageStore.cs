@@ -59,17 +59,17 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     public async Task<int> CountPresentLayersAsync(string image, ImmutableArray<string> layers, CancellationToken ct)
     {
-        if (PushedReference.TryParse(image, out var pushed) && await FindContentAsync(pushed, ct) is not null)
+        if (PushedReference.TryParse(image, out var pushed) && await FindByDigestAsync(pushed, ct) is not null)
             return layers.Length;
         if (_usesContainerd)
             return (await FindBlobsAsync(image, layers, ct)).Count;
         var present = 0;
-        var images = (await TryAsync(_engine.ListAsync(ct)) ?? [])
-            .Where(listed => PrivateImages.MayReuse(image, [.. listed.RepoTags ?? [], .. listed.RepoDigests ?? []]));
+        var images = (await IgnoreErrorAsync(_engine.ListAsync(ct)) ?? [])
+            .Where(listed => PrivateImages.MayReuseLayers(image, [.. listed.RepoTags ?? [], .. listed.RepoDigests ?? []]));
         foreach (var listed in images.OrderByDescending(candidate => candidate.Created).Take(MaxInspected))
         {
             // An engine reuses a layer only on top of the same lower layers.
-            var others = (await TryAsync(_engine.FindAsync(listed.ID, ct)))?.RootFS?.Layers ?? [];
+            var others = (await IgnoreErrorAsync(_engine.FindAsync(listed.ID, ct)))?.RootFS?.Layers ?? [];
             present = Math.Max(present, layers.Zip(others).TakeWhile(pair => pair.First == pair.Second).Count());
             if (present == layers.Length)
                 break;
@@ -119,7 +119,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         ImageStreamRequest request, Stream scratch, Action<long> reserve, CancellationToken ct)
     {
         var name = PushedReference.InEngine(request.Image);
-        var stored = await FindOrForgetAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
+        var stored = await FindRecoverOrForgetAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
             ?? throw Rejected("the image was removed from the engine");
         reserve(stored.Size);
         var isPushed = request.PeerTag.Length == 0;
@@ -181,7 +181,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     {
         await ReconcileAsync(_engine.ListAsync, ct);
         foreach (var archived in _records.Entries.Where(_archives.Has))
-            await FindOrForgetAsync(archived.Name, ct);
+            await FindRecoverOrForgetAsync(archived.Name, ct);
     }
 
     public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct)
@@ -221,7 +221,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         _records.Remove(before.Where(entry => !present.Contains(entry.Id)));
         var untagged = before.Where(entry => entry.Pushed.Length > 0 && !present.Contains(entry.Name));
         foreach (var name in untagged.Select(entry => entry.Name).Distinct())
-            await FindOrForgetAsync(name, ct);
+            await FindRecoverOrForgetAsync(name, ct);
         return listed;
     }
 
@@ -229,7 +229,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     internal async Task RequirePushedAsync(string image, CancellationToken ct)
     {
         var name = PushedReference.InEngine(image);
-        if (await FindOrForgetAsync(name, ct) is not null)
+        if (await FindRecoverOrForgetAsync(name, ct) is not null)
             return;
         if (_rejections.TryGetValue(name, out var last) && time.GetElapsedTime(last.Time) <= RejectionLifetime)
             throw Rejected($"No such image: {image}: it is not on this node, and {last.Reason}");
@@ -244,7 +244,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var previous = (await _engine.FindAsync(name, ct))?.ID;
         var belongsToHost =
             previous is not null && !_records.Entries.Any(entry => entry.Id == previous && entry.Name == name);
-        if (belongsToHost || await TryAsync(_engine.ListAsync(ct)) is not { } images)
+        if (belongsToHost || await IgnoreErrorAsync(_engine.ListAsync(ct)) is not { } images)
             return await pull();
         var before = images.Select(listed => listed.ID).ToHashSet(StringComparer.Ordinal);
         var error = await pull();
@@ -299,7 +299,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         string image, ImageTransfer header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
         var (name, isPrivate) = (PushedReference.InEngine(image), PrivateImages.OwnerOf(image) is not null);
-        if (await FindContentAsync(Parse(image), ct) is not { } same)
+        if (await FindByDigestAsync(Parse(image), ct) is not { } same)
             return await LoadAsync(header with { VerifiesLayers = isPrivate }, transfer, name, hasSpace, ct);
         var blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
         await _engine.TagAsync(same.ID, name, ct);
@@ -392,7 +392,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     }
 
     /// <summary>Forgets a missing image, so that the managers learn that this node lacks it.</summary>
-    private async Task<ImageInspectResponse?> FindOrForgetAsync(string name, CancellationToken ct)
+    private async Task<ImageInspectResponse?> FindRecoverOrForgetAsync(string name, CancellationToken ct)
     {
         var before = _records.Entries;
         if (await _engine.FindAsync(name, ct) is { } found)
@@ -417,11 +417,11 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     }
 
     /// <summary>Finds the image under any name that it was pushed with.</summary>
-    private async Task<ImageInspectResponse?> FindContentAsync(ImageName pushed, CancellationToken ct)
+    private async Task<ImageInspectResponse?> FindByDigestAsync(ImageName pushed, CancellationToken ct)
     {
         foreach (var entry in _records.Entries)
             if (entry.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
-                && PrivateImages.MayReuse(pushed.Text, entry.Name)
+                && PrivateImages.MayReuseLayers(pushed.Text, entry.Name)
                 && await _engine.FindAsync(entry.Name, ct) is { } found && found.ID == entry.Id)
                 return found;
         return null;
@@ -430,17 +430,17 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     /// <summary>The blobs of the longest prefix of the layers that a pushed image in the engine still holds.</summary>
     private async Task<List<LayerBlob>> FindBlobsAsync(string image, IEnumerable<string> layers, CancellationToken ct)
     {
-        var candidates = _records.Entries.Where(entry => PrivateImages.MayReuse(image, entry.Name))
+        var candidates = _records.Entries.Where(entry => PrivateImages.MayReuseLayers(image, entry.Name))
             .Select(entry => (Entry: entry, Blobs: entry.SharedBlobs(layers)))
             .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
         foreach (var (entry, blobs) in candidates)
-            if ((await TryAsync(_engine.FindAsync(entry.Name, ct)))?.ID == entry.Id)
+            if ((await IgnoreErrorAsync(_engine.FindAsync(entry.Name, ct)))?.ID == entry.Id)
                 return blobs;
         return [];
     }
 
     /// <summary>One image with unreadable metadata must not prevent pulls and pushes of others.</summary>
-    private static async Task<T?> TryAsync<T>(Task<T> call)
+    private static async Task<T?> IgnoreErrorAsync<T>(Task<T> call)
     {
         try
         {

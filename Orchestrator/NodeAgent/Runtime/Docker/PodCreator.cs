@@ -11,11 +11,11 @@ internal sealed class PodCreator(EngineClient client)
         ContainerCreator creator, RuntimeTask task, PodRole role, CancellationToken ct)
     {
         if (!role.IsPause)
-            return await creator.CreateAsync(Joined(task, role), ct);
+            return await creator.CreateAsync(InPauseNetwork(task, role), ct);
         await _image.EnsureLoadedAsync(ct);
         try
         {
-            return await creator.CreateAsync(WithProgram(task), ct);
+            return await creator.CreateAsync(WithPauseImage(task), ct);
         }
         catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
         {
@@ -25,7 +25,7 @@ internal sealed class PodCreator(EngineClient client)
         }
     }
 
-    private static RuntimeTask Joined(RuntimeTask task, PodRole role) => PodRole.WithoutNetwork(task) with
+    private static RuntimeTask InPauseNetwork(RuntimeTask task, PodRole role) => PodRole.WithoutNetwork(task) with
     {
         NodeNetwork = $"container:{role.PauseId}",
         NetworkPorts = [],
@@ -39,7 +39,7 @@ internal sealed class PodCreator(EngineClient client)
             ? pause.Container.Hostname
             : pause.TaskId.Value;
 
-    private static RuntimeTask WithProgram(RuntimeTask pause) => pause with
+    private static RuntimeTask WithPauseImage(RuntimeTask pause) => pause with
     {
         Container = pause.Container with
         {

@@ -47,7 +47,7 @@ internal sealed class VolumeSetup(EngineClient client)
     public static async Task ApplyAsync(RuntimeTask task, ImmutableArray<HostVolume> volumes, CancellationToken ct)
     {
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsMode))
-            Guard(mount, () => VolumeOwnership.MakeWorldWritable(directory));
+            RejectOnIoError(mount, () => VolumeOwnership.MakeWorldWritable(directory));
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
             await VolumeOwnership.ApplyGroupAsync(
                 directory, EngineNames.DisplayName(mount.Source), task.Privileges.FsGroup!.Value, ct);
@@ -66,7 +66,7 @@ internal sealed class VolumeSetup(EngineClient client)
     {
         var hasGroup = false;
         if (task is { Pod: not null, Privileges.FsGroup: { } group })
-            Guard(mount, () => hasGroup = VolumeOwnership.IsEmptyWithGroup(directory, group));
+            RejectOnIoError(mount, () => hasGroup = VolumeOwnership.IsEmptyWithGroup(directory, group));
         return hasGroup;
     }
 
@@ -76,11 +76,11 @@ internal sealed class VolumeSetup(EngineClient client)
         var isNew = false;
         if (ContainerOptions.IsWorldWritable(mount)
             && ContainerLabels.Find(volume.Labels, ContainerOptions.WorldWritableLabel) == "true")
-            Guard(mount, () => isNew = VolumeOwnership.IsNew(volume.Mountpoint));
+            RejectOnIoError(mount, () => isNew = VolumeOwnership.IsNew(volume.Mountpoint));
         return isNew;
     }
 
-    private static void Guard(Mount mount, Action action)
+    private static void RejectOnIoError(Mount mount, Action action)
     {
         try
         {

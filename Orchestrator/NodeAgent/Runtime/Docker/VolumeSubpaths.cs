@@ -20,7 +20,7 @@ internal sealed class VolumeSubpaths(string root)
     public IEnumerable<string> ContainerIds =>
         Directory.Exists(root) ? [.. Directory.EnumerateFiles(root).Select(path => Path.GetFileName(path))] : [];
 
-    public string PinsOf(string containerName) => Path.Combine(root, containerName);
+    public string PinDirectoryOf(string containerName) => Path.Combine(root, containerName);
 
     /// <summary>Creates a container, and records its subpaths.</summary>
     /// <param name="isEmulated">the engine lacks subpaths; otherwise the path of the pins is empty</param>
@@ -30,17 +30,17 @@ internal sealed class VolumeSubpaths(string root)
     {
         var mounts = task.Container.Mounts.Where(SubpathMounts.IsSubpath).ToArray();
         var accessible = volumes.Where(volume => SubpathMounts.IsSubpath(volume.Mount)).ToArray();
-        if (isEmulated && mounts.Except(accessible.Select(volume => volume.Mount)).FirstOrDefault() is { } other)
-            throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {other.Target}: before Docker Engine 26, "
+        if (isEmulated && mounts.Except(accessible.Select(volume => volume.Mount)).FirstOrDefault() is { } unsupported)
+            throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {unsupported.Target}: before Docker Engine 26, "
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine
-        var pins = isEmulated ? PinsOf(task.Name) : "";
+        var pins = isEmulated ? PinDirectoryOf(task.Name) : "";
         try
         {
             RejectOnIoError(() => CreatePlaceholders(pins, accessible.Length));
             var id = await create();
-            RejectOnIoError(() => Record(id, pins, accessible));
+            RejectOnIoError(() => SaveRecord(id, pins, accessible));
             return id;
         }
         catch
@@ -102,7 +102,7 @@ internal sealed class VolumeSubpaths(string root)
             Directory.CreateDirectory($"{pins}/{index}");
     }
 
-    private void Record(string containerId, string pins, HostVolume[] volumes)
+    private void SaveRecord(string containerId, string pins, HostVolume[] volumes)
     {
         for (var index = 0; pins.Length > 0 && index < volumes.Length; index++)
             Directory.Delete($"{pins}/{index}"); // the placeholder: Prepare creates the real pin

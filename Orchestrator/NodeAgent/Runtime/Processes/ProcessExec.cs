@@ -43,11 +43,11 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         var exit = DedicatedThread.RunAsync(() => ShimProcess.AwaitExit(pid));
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var token = lifetime.Token;
-        _ = DedicatedThread.RunAsync(() => SendInput(streams, request.Stdin, token));
-        var watchers = Task.WhenAll(ControlAsync(streams, process, token), StopWithTaskAsync(process, token));
+        _ = DedicatedThread.RunAsync(() => CopyInputToCommand(streams, request.Stdin, token));
+        var watchers = Task.WhenAll(ApplySignalsAndResizesAsync(streams, process, token), StopWithTaskAsync(process, token));
         try
         {
-            await DedicatedThread.RunAsync(() => ReceiveOutput(streams, exit, ct));
+            await DedicatedThread.RunAsync(() => CopyOutputToClient(streams, exit, ct));
             return await exit.WaitAsync(ct);
         }
         catch (OperationCanceledException)
@@ -76,7 +76,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         Directory.SetCurrentDirectory(directory);
         ImmutableArray<string> env = [.. Variables(request, account)];
         var name = request.Command[0];
-        var program = ProgramPath.Find(name, ProcessPlanner.PathOf(env), directory) ?? throw (
+        var program = ProgramPath.Find(name, ProcessPlanner.SearchPathOf(env), directory) ?? throw (
             name.Contains('/', StringComparison.Ordinal) && Path.Exists(name)
                 ? new StartException(Shim.NotExecutable, $"{name} is not executable")
                 : new StartException(Shim.NotFound, $"no such program: {name}"));
@@ -103,7 +103,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             .GroupBy(variable => variable.Split('=')[0], StringComparer.Ordinal).Select(same => same.Last());
     }
 
-    private void SendInput(CommandStreams streams, bool hasInput, CancellationToken ct)
+    private void CopyInputToCommand(CommandStreams streams, bool hasInput, CancellationToken ct)
     {
         using var source = new ChannelStream(channel, _ => { }, ct);
         using var target = new DescriptorStream(streams.Input);
@@ -120,7 +120,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
     }
 
-    private void ReceiveOutput(CommandStreams streams, Task exit, CancellationToken ct)
+    private void CopyOutputToClient(CommandStreams streams, Task exit, CancellationToken ct)
     {
         using var client = new ChannelStream(channel, _ => { }, ct);
         PollFd[] outputs = [.. streams.Outputs.Select(fd => new PollFd { Fd = fd, Events = Posix.POLLIN })];
@@ -131,9 +131,9 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         {
             ct.ThrowIfCancellationRequested();
             exitedAt ??= exit.IsCompleted ? time.GetTimestamp() : null;
-            var isLate = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
-            var ready = Posix.poll(outputs, (nuint)outputs.Length, isLate ? 0 : PollMilliseconds);
-            if (isLate && (ready == 0 || bytesAfterExit > MaxBytesAfterExit)) // the command's own output is drained
+            var isGraceOver = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
+            var ready = Posix.poll(outputs, (nuint)outputs.Length, isGraceOver ? 0 : PollMilliseconds);
+            if (isGraceOver && (ready == 0 || bytesAfterExit > MaxBytesAfterExit)) // the command's own output is drained
                 return;
             for (var i = 0; ready > 0 && i < outputs.Length; i++)
             {
@@ -149,7 +149,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
     }
 
-    private async Task ControlAsync(CommandStreams streams, CommandProcess process, CancellationToken ct)
+    private async Task ApplySignalsAndResizesAsync(CommandStreams streams, CommandProcess process, CancellationToken ct)
     {
         await foreach (var frame in channel.Controls.ReadAllAsync(ct))
         {

@@ -15,17 +15,17 @@ internal static class ProcessLogLine
     /// <returns>null for a line that was not written completely</returns>
     internal static LogLine? Parse(TaskId task, ReadOnlySpan<byte> line)
     {
-        var end = line.IndexOf((byte)' ');
-        var (flagAt, textAt) = (end + " stdout ".Length, end + " stdout F ".Length); // all streams have six letters
-        if (end < 0 || line.Length < textAt)
+        var timeEnd = line.IndexOf((byte)' ');
+        var (flagAt, textAt) = (timeEnd + " stdout ".Length, timeEnd + " stdout F ".Length); // all streams have six letters
+        if (timeEnd < 0 || line.Length < textAt)
             return null;
-        if (TimeField.Read(Encoding.ASCII.GetString(line[..end])) is not { } time)
+        if (TimeField.Read(Encoding.ASCII.GetString(line[..timeEnd])) is not { } time)
             return null;
         var isFull = line[flagAt] == (byte)'F';
         return new LogLine
         {
             TaskId = task,
-            Stream = StreamOf(line[(end + 1)..]),
+            Stream = StreamOf(line[(timeEnd + 1)..]),
             Timestamp = time,
             Text = isFull ? (byte[])[.. line[textAt..], (byte)'\n'] : line[textAt..].ToArray(),
         };

@@ -17,15 +17,15 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         if (task.Limits.MemoryBytes is > 0 and < MinMemory)
             Unsupported.Reject("the memory limit of a task must be at least 6 MiB");
         var account = Account(spec);
-        var env = Environment(task, account, ports);
-        var directory = Directory(spec, sandbox);
-        var prefix = Prefix(spec, account);
+        var env = BuildEnvironment(task, account, ports);
+        var directory = WorkingDirectory(spec, sandbox);
+        var prefix = WrapperCommand(spec, account);
         var logs = LogLimits.From(task.LogDriver);
         return new ProcessPlan
         {
             TaskId = task.TaskId,
             ClusterId = task.ClusterId,
-            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, sandbox)],
+            Argv = [.. prefix, .. ResolveCommand(spec, SearchPathOf(env), directory, sandbox)],
             PrefixLength = prefix.Length,
             Env = env,
             Directory = directory,
@@ -42,11 +42,11 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         };
     }
 
-    internal static string PathOf(ImmutableArray<string> env) =>
+    internal static string SearchPathOf(ImmutableArray<string> env) =>
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
-    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SandboxPlan sandbox)
+    private ImmutableArray<string> ResolveCommand(ContainerSpec spec, string path, string directory, SandboxPlan sandbox)
     {
         ImmutableArray<string> argv = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
         if (spec.Command.IsEmpty || argv.IsEmpty)
@@ -88,7 +88,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return null;
     }
 
-    private ImmutableArray<string> Environment(RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
+    private ImmutableArray<string> BuildEnvironment(RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
     {
         var merged = new SortedDictionary<string, string>(StringComparer.Ordinal);
         string[] defaults =
@@ -131,7 +131,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     /// <summary>In its own network namespace, the task listens directly on the target port.</summary>
     private static PortConfig OnTargetPort(PortConfig port) => port with { Published = port.Target, HostIp = "" };
 
-    private static string Directory(ContainerSpec spec, SandboxPlan sandbox)
+    private static string WorkingDirectory(ContainerSpec spec, SandboxPlan sandbox)
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
         bool IsProvidedByMount() => sandbox.Mounts.Any(mount =>
@@ -142,14 +142,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     }
 
     /// <summary>Builds a wrapper of util-linux tools that set the user and limits, then exec the program.</summary>
-    private static ImmutableArray<string> Prefix(ContainerSpec spec, HostAccount? account)
+    private static ImmutableArray<string> WrapperCommand(ContainerSpec spec, HostAccount? account)
     {
         var prefix = ImmutableArray.CreateBuilder<string>();
         if (!spec.Ulimits.IsEmpty)
         {
             prefix.Add(RequireTool("prlimit", "ulimits"));
             prefix.AddRange(spec.Ulimits.Select(limit =>
-                $"--{Ulimit(limit.Name)}={Bound(limit.Soft)}:{Bound(limit.Hard)}"));
+                $"--{Ulimit(limit.Name)}={FormatLimit(limit.Soft)}:{FormatLimit(limit.Hard)}"));
             prefix.Add("--");
         }
 
@@ -174,7 +174,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return name;
     }
 
-    private static string Bound(long value) => value < 0 ? "unlimited" : value.ToString();
+    private static string FormatLimit(long value) => value < 0 ? "unlimited" : value.ToString();
 
     private static string RequireTool(string name, string feature) =>
         ProgramPath.Find(name, ProgramPath.Default, "/") ?? throw new RuntimeException(

@@ -24,7 +24,7 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
 
     private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
     {
-        var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
+        var program = ProgramPath.Find(command[0], ProcessPlanner.SearchPathOf(plan.Env), plan.Directory) ?? command[0];
         var nsenter = plan.Sandbox.IsHost ? [] : Nsenter.Prefix(pid, mounts, plan.Directory);
         ImmutableArray<string> argv = [.. nsenter, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
         var start = ChildProcess.Piped(argv[0], argv[1..]);

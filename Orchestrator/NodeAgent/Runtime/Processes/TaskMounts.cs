@@ -18,10 +18,10 @@ internal sealed class TaskMounts(TaskDirectory directory)
     private const uint Restrictions = LibC.MS_RDONLY | LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC;
 
     /// <summary>The task controls the content of these mounts, so no link in them is followed.</summary>
-    private readonly List<string> _targets = [];
+    private readonly List<string> _mountedTargets = [];
 
     /// <summary>Directories that exist only in this namespace.</summary>
-    private readonly HashSet<string> _private = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _privateDirectories = new(StringComparer.Ordinal);
 
     /// <summary>Shadows that become read-only, so that a write which the host would never see fails.</summary>
     private readonly List<SafeFileHandle> _readOnlyShadows = [];
@@ -40,7 +40,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
             foreach (var (mount, source) in sources)
                 Attach(mount, PathOf(source), taskRoot);
             foreach (var shadow in _readOnlyShadows)
-                Restrict(PathOf(shadow), LibC.MS_RDONLY);
+                RemountWithFlags(PathOf(shadow), LibC.MS_RDONLY);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -55,7 +55,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
     private SafeFileHandle OpenSource(MountPlan mount)
     {
         var handle = Track(FileCalls.OpenRoot(mount.Source));
-        var names = Names(mount.Subpath);
+        var names = PathComponents(mount.Subpath);
         for (var i = 0; i < names.Length; i++)
         {
             var path = $"{PathOf(handle)}/{names[i]}";
@@ -76,32 +76,32 @@ internal sealed class TaskMounts(TaskDirectory directory)
         var flags = (mount.ReadOnly ? LibC.MS_RDONLY : 0)
             | (mount.Volume.Length > 0 ? LibC.MS_NOSUID | LibC.MS_NODEV : 0);
         if (flags != 0)
-            Restrict(stage, flags);
-        _targets.Add(RealPath(point));
+            RemountWithFlags(stage, flags);
+        _mountedTargets.Add(RealPath(point));
         Mount(stage, PathOf(point), LibC.MS_MOVE, $"mount {mount.Source} at {mount.Target}");
     }
 
     /// <summary>Follows the target's existing directories on the host, and creates the rest privately.</summary>
     private SafeFileHandle OpenMountPoint(string target, bool isFile, string taskRoot)
     {
-        var (names, path, i) = (Names(target), "/", 0);
-        for (; i < names.Length && !IsInTarget(path) && Directory.Exists(Path.Join(path, names[i])); i++)
+        var (names, path, i) = (PathComponents(target), "/", 0);
+        for (; i < names.Length && !IsInsideEarlierMount(path) && Directory.Exists(Path.Join(path, names[i])); i++)
             path = RealPath(Track(FileCalls.OpenRoot(Path.Join(path, names[i]))));
-        var isMissingOnHost = i < names.Length && !IsInTarget(path) && !Path.Exists(Path.Join(path, names[i]));
-        if (isMissingOnHost && _private.Add(path)) // a directory that is already private needs no tmpfs
-            Shadow(path, CreateEntry($"{taskRoot}/stage", isFile: false));
+        var isMissingOnHost = i < names.Length && !IsInsideEarlierMount(path) && !Path.Exists(Path.Join(path, names[i]));
+        if (isMissingOnHost && _privateDirectories.Add(path)) // a directory that is already private needs no tmpfs
+            ShadowWithTmpfs(path, CreateEntry($"{taskRoot}/stage", isFile: false));
         var handle = Track(FileCalls.OpenRoot(path));
         for (; i < names.Length; i++)
         {
             handle = OpenOrCreate(handle, names[i], isFile && i == names.Length - 1, $"the target {target}");
-            _private.Add(RealPath(handle));
+            _privateDirectories.Add(RealPath(handle));
         }
         return handle;
     }
 
-    private bool IsInTarget(string path) => _targets.Exists(target => MountPlan.IsWithin(path, target));
+    private bool IsInsideEarlierMount(string path) => _mountedTargets.Exists(target => MountPlan.IsWithin(path, target));
 
-    private void Shadow(string path, string stage)
+    private void ShadowWithTmpfs(string path, string stage)
     {
         var entries = Directory.EnumerateFileSystemEntries(path).Take(MaxShadowedEntries + 1).ToList();
         if (entries.Count > MaxShadowedEntries)
@@ -168,7 +168,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
     }
 
     /// <summary>A remount clears the flags that it does not repeat.</summary>
-    private static void Restrict(string path, uint flags)
+    private static void RemountWithFlags(string path, uint flags)
     {
         Check(LibC.statvfs(path, out var status), "read the flags of a mount");
         var kept = (uint)status.Flags & Restrictions;
@@ -181,7 +181,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         return handle;
     }
 
-    private static string[] Names(string path) =>
+    private static string[] PathComponents(string path) =>
         [.. path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(name => name != ".")];
 
     private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{handle.DangerousGetHandle()}";

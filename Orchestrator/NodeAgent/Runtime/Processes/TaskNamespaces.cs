@@ -31,7 +31,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 
     private bool HasMounts => !plan.Mounts.IsEmpty;
 
-    private ImmutableArray<(string Source, string Target)> Files =>
+    private ImmutableArray<(string Source, string Target)> DnsFiles =>
         plan.ResolverFile.Length > 0
             ? [(plan.ResolverFile, ResolverPath), (directory.HostsFile, HostsPath)]
             : [(directory.HostsFile, HostsPath)];
@@ -46,7 +46,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
         // An empty mount list means that the process has exited.
-        var lost = Files.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsMountOf(root, file.Source)));
+        var lost = DnsFiles.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsMountOf(root, file.Source)));
         if (lost.IsEmpty)
             return;
         using var mounts = OpenTrustedMounts(pid);
@@ -115,7 +115,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             if (plan.Kind == SandboxKind.Host)
                 return true;
             Check(LibC.unshare(LibC.CLONE_NEWNET), "create a network namespace");
-            ReplaceFiles();
+            MountDnsFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // the namespace is private
             BringUpLoopback();
             return plan.Kind == SandboxKind.Alone || AwaitConfirmation();
@@ -143,7 +143,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             : null;
     }
 
-    private void ReplaceFiles()
+    private void MountDnsFiles()
     {
         if (Directory.Exists(NscdDirectory))
             Hide(NscdDirectory);
@@ -153,7 +153,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             foreach (var name in ResolvedFiles)
                 File.WriteAllBytes(Path.Combine(ResolvedDirectory, name), []);
         }
-        foreach (var (source, target) in Files)
+        foreach (var (source, target) in DnsFiles)
             Bind(source, target);
     }
 
@@ -183,7 +183,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             // Only the network namespace is shared, so that each task sees only its own volumes.
             Enter($"/proc/{owner.Pid}/ns/net", LibC.CLONE_NEWNET);
             IsolateMounts();
-            ns.ReplaceFiles();
+            ns.MountDnsFiles();
         }
         else
             EnterProcess(owner.Pid);

@@ -49,7 +49,7 @@ internal sealed class CommandProcess(ProcEntry leader)
     /// <summary>Sends SIGHUP to the session and its descendants, and SIGKILL after a grace period.</summary>
     public async Task StopAsync(TimeProvider time)
     {
-        var members = Members([]);
+        var members = ScanMembers([]);
         var shells = members.FindAll(ReapsAfterInterrupt);
         foreach (var member in shells.Union(members))
         {
@@ -57,12 +57,12 @@ internal sealed class CommandProcess(ProcEntry leader)
             _ = LibC.kill(member.Pid, LibC.SIGCONT);
         }
         // An interrupted shell also waits for a child that it forked after the scan.
-        foreach (var child in Members(members).ExceptBy(members.Select(entry => entry.Pid), entry => entry.Pid))
+        foreach (var child in ScanMembers(members).ExceptBy(members.Select(entry => entry.Pid), entry => entry.Pid))
             if (shells.Exists(shell => shell.Pid == child.Parent))
                 _ = LibC.kill(child.Pid, LibC.SIGHUP);
         for (var start = time.GetTimestamp(); members.Exists(IsAlive) && time.GetElapsedTime(start) < Grace;)
             await Task.Delay(PollInterval, time);
-        for (var round = 0; round < MaxKillRounds && (members = Members(members)).Count > 0; round++)
+        for (var round = 0; round < MaxKillRounds && (members = ScanMembers(members)).Count > 0; round++)
             foreach (var member in members)
                 _ = LibC.kill(member.Pid, LibC.SIGKILL);
     }
@@ -86,7 +86,7 @@ internal sealed class CommandProcess(ProcEntry leader)
     private static bool IsAlive(ProcEntry process) => ProcFiles.IsAlive(process.Pid, process.StartTicks);
 
     /// <param name="known">earlier members of the session or its descendants, whose parents may have exited</param>
-    private List<ProcEntry> Members(List<ProcEntry> known)
+    private List<ProcEntry> ScanMembers(List<ProcEntry> known)
     {
         var all = ProcFiles.All().Where(process => process.State is not ('Z' or 'X')).ToList();
         // The kernel reuses the leader's id only after the whole session has ended.

@@ -135,7 +135,7 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     private void BeginWrite()
     {
         (_batch, _batchInFlight) = (_batchInFlight, _batch);
-        _batch.Clear(keptBytes: int.MaxValue);
+        _batch.Clear(maxKeptBufferBytes: int.MaxValue);
         _writing = stream.WriteAsync(_batchInFlight.Written, ct).AsTask();
     }
 

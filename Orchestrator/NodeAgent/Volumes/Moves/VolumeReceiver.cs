@@ -29,11 +29,11 @@ internal sealed class VolumeReceiver(
         {
             roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
             readable.AddRange(roots.Select(TreeCalls.OpenForReading)); // for FlushFileSystem
-            SendIndex(roots, start);
+            SendExistingFiles(roots, start);
             for (var isFinal = false; !isFinal;)
             {
                 foreach (var root in roots)
-                    isFinal = new TreeReceiver(root, channel.Reader, Report).Run();
+                    isFinal = new TreeReceiver(root, channel.Reader, OnProgress).Run();
                 channel.KeepAliveDuring(() => readable.ForEach(TreeCalls.FlushFileSystem));
                 foreach (var volume in isFinal ? request.Volumes : [])
                     channel.Wait(host.LocateUnusedAsync(volume, ct)); // fails if a container uses the volume
@@ -47,7 +47,7 @@ internal sealed class VolumeReceiver(
         }
     }
 
-    private void SendIndex(List<SafeFileHandle> roots, VolumeTransferFrame start)
+    private void SendExistingFiles(List<SafeFileHandle> roots, VolumeTransferFrame start)
     {
         using var present = new TreeSummary();
         roots.ForEach(root => present.AddTree(root, _ => channel.ReportProgress(0)));
@@ -59,7 +59,7 @@ internal sealed class VolumeReceiver(
         channel.Send(Done);
     }
 
-    private void Report(int bytes)
+    private void OnProgress(int bytes)
     {
         channel.ReportProgress(0); // shows the manager that the transfer has not stalled
         if ((_bytesSinceCheck += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)

@@ -19,10 +19,10 @@ internal sealed class VolumeSender(
 
     public void Run()
     {
-        channel.Send(Measure());
+        channel.Send(MeasureVolumes());
         using var first = new BufferedStream(ScratchFile.Create(host.ScratchDirectory), BufferBytes);
         using var second = new BufferedStream(ScratchFile.Create(host.ScratchDirectory), BufferBytes);
-        using (var index = Rewrite(first)) // the receiver sends the initial index
+        using (var index = TruncateForWriting(first)) // the receiver sends the initial index
             foreach (var _ in volumes)
                 new TreeIndex(channel.Reader).CopyAll(index);
         channel.Send(new() { Kind = VolumeFrameKind.Done });
@@ -35,14 +35,14 @@ internal sealed class VolumeSender(
         }
     }
 
-    private static BinaryWriter Rewrite(Stream file)
+    private static BinaryWriter TruncateForWriting(Stream file)
     {
         file.SetLength(0);
         file.Position = 0;
         return new(file, Encoding.UTF8, leaveOpen: true);
     }
 
-    private VolumeTransferFrame Measure()
+    private VolumeTransferFrame MeasureVolumes()
     {
         using var summary = new TreeSummary();
         foreach (var volume in volumes)
@@ -61,7 +61,7 @@ internal sealed class VolumeSender(
     {
         (old.Position, _bytesRead) = (0, 0);
         using var reader = new BinaryReader(old, Encoding.UTF8, leaveOpen: true);
-        using var index = Rewrite(next);
+        using var index = TruncateForWriting(next);
         var pass = new TreePass(host.Clock, Report) { IsFinal = isFinal };
         foreach (var volume in volumes)
         {

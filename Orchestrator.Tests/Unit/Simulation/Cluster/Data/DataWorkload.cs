@@ -305,7 +305,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
         var state = manager.State.Unscoped;
         foreach (var host in Cluster.Hosts.Where(host => host.Agent is { HasSession: true }))
             host.Storage!.PruneImages(
-                [.. ImageCatalog.Needed(state), .. ImageCatalog.AwaitingDeployment(state)], minAge);
+                [.. ImageCatalog.NeededImages(state), .. ImageCatalog.AwaitingDeployment(state)], minAge);
         return [];
     });
 }

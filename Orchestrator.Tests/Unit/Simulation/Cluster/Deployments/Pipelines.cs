@@ -96,7 +96,7 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
                 Phase = DeploymentPhases.Prune, RemovedKind = StackChangeDto.Service,
             }),
         ];
-        var search = new WriteOrder(commit.Scratch, writes) { ReleasesRoutes = true };
+        var search = new WriteOrder(commit.Scratch, writes) { MayTakeOverRoutes = true };
         if (await search.FindAsync(None) is null)
             throw search.Refusals.Values.First();
         await commit.TryStoreAsync(search, writes, specs.ToLookup(_ => "", spec => spec.Name), new() { Stack = Stack }, None);
@@ -114,7 +114,7 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
     private void RollBack() => _api.Send("", "stack rollback", manager => RollbackOrder.SubmitAsync(manager, Stack, state =>
     {
         var history = new StackRevisions(state, Stack);
-        return history.All.FirstOrDefault(one => one.Number == history.Previous) ?? throw ApiException.Bad("no earlier revision");
+        return history.All.FirstOrDefault(one => one.Number == history.DefaultRollbackTarget) ?? throw ApiException.Bad("no earlier revision");
     }, None));
 
     private void UpdateDirectly()

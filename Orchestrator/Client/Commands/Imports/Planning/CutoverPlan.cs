@@ -20,16 +20,16 @@ internal sealed class CutoverPlan
         var services = all.Where(service => !state.Old.IsJob(service)).ToList();
         var data = new DataPlanner(state, services);
         Bindings = data.Bindings;
-        Findings.AddRange(state.OtherClusters(services));
+        Findings.AddRange(state.OtherClusterBlockers(services));
         foreach (var job in all.Except(services))
-            AddJob(job);
+            AddJobFinding(job);
         foreach (var service in services)
             AddService(service, data);
         Findings.AddRange(data.Findings);
         Findings.AddRange(LingeringTasks(state.Old, state.New.Engines).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(Title, leftover.Text)));
-        AddLinks(links);
-        AddAttachedContainers(services);
+        AddLinkFindings(links);
+        AddAttachedContainerFindings(services);
         Findings = [.. Findings.Distinct()];
     }
 
@@ -44,7 +44,7 @@ internal sealed class CutoverPlan
     public List<ImportFinding> Findings { get; } = [];
 
     /// <summary>An earlier run has begun to stop every unit, so the user has already accepted the warnings.</summary>
-    public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.Unit)
+    public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.CutoverUnit)
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
     /// <summary>One plan for each group of unmoved units that are linked by shared networks, names or data.</summary>
@@ -86,7 +86,7 @@ internal sealed class CutoverPlan
     }
 
     /// <summary>Jobs are never imported, and one that is running blocks the cutover.</summary>
-    private void AddJob(OldService job) => Findings.Add(_state.Old.TasksOf(job).Any(IsUnfinished)
+    private void AddJobFinding(OldService job) => Findings.Add(_state.Old.TasksOf(job).Any(IsUnfinished)
         ? ImportFinding.Blocker($"service {job.Name}", "the job is running: wait until it has finished")
         : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "
             + "imported, because creating it would run it again; stack deploy creates it"));
@@ -114,7 +114,7 @@ internal sealed class CutoverPlan
     }
 
     /// <summary>Explains why the units move together, and objects to links with units that stay in Swarm.</summary>
-    private void AddLinks(ImmutableArray<UnitLink> links)
+    private void AddLinkFindings(ImmutableArray<UnitLink> links)
     {
         foreach (var reason in links.Where(link => Units.Contains(link.First) && Units.Contains(link.Second))
             .GroupBy(link => link.Text))
@@ -136,7 +136,7 @@ internal sealed class CutoverPlan
     }
 
     /// <summary>Warns of standalone containers that are attached to the services' Swarm networks.</summary>
-    private void AddAttachedContainers(List<OldService> services)
+    private void AddAttachedContainerFindings(List<OldService> services)
     {
         var networks = services.SelectMany(item => item.Networks).Select(item => _state.Old.Network(item.Target)?.Id);
         Findings.AddRange(

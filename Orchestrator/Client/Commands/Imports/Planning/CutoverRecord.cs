@@ -32,7 +32,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// A placement constraint that no node meets, which stops the service. Unlike scaling to zero, it also stops global
     /// services, and keeps the stopped containers with their logs and anonymous volumes.
     /// </summary>
-    public const string Hold = "node.id==swarmnet-import";
+    public const string StopConstraint = "node.id==swarmnet-import";
 
     /// <summary>Fences concurrent commands: the service version read by the one that stored its plan first.</summary>
     public ulong? Owner { get; init; }
@@ -89,7 +89,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
             [.. (list?.AsArray() ?? []).Select(item => (string?)item ?? "")];
     }
 
-    public static bool IsHeld(TaskDto task) => task.Spec.Placement?.Constraints?.Contains(Hold) == true;
+    public static bool HasStopConstraint(TaskDto task) => task.Spec.Placement?.Constraints?.Contains(StopConstraint) == true;
 
     /// <summary>The spec as it was before the cutover.</summary>
     public JsonObject Restore(JsonObject spec)

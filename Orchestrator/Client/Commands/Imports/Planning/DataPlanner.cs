@@ -81,7 +81,7 @@ internal sealed class DataPlanner
 
     private void AssignEndedTasks(OldService service, string[] slotNodes)
     {
-        foreach (var task in Old.Newest(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
+        foreach (var task in Old.NewestPerSlot(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
             if (slotNodes.ElementAtOrDefault(task.Slot - 1) == "")
                 slotNodes[task.Slot - 1] = task.NodeId ?? "";
     }
@@ -194,7 +194,7 @@ internal sealed class DataPlanner
     private void CheckUnusedInSwarmnet(string name, string newNodeId)
     {
         var imported = Old.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
-        foreach (var copy in New.CopiesOf(name))
+        foreach (var copy in New.VolumeRecordsOf(name))
             if (copy.Operation is { } operation)
                 Block($"volume {name}", $"it is {operation}");
             else if (copy.UsedBy.Any(task => copy.NodeId != newNodeId || !imported.Contains(task.Split('.')[0])))
@@ -206,7 +206,7 @@ internal sealed class DataPlanner
     private void CheckPerNodeCopies(string name, List<string> nodes)
     {
         var hosts = nodes.Select(_state.HostOf).ToList();
-        if (New.CopiesOf(name).FirstOrDefault(Conflicts) is { } other)
+        if (New.VolumeRecordsOf(name).FirstOrDefault(Conflicts) is { } other)
             Block($"volume {name}", $"each node has its own copy, but swarmnet has another record of it on "
                 + $"{other.Node}, so tasks might not get those copies: see swarmnet volume ls");
         else

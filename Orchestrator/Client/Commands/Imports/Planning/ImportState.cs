@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <remarks>A unit is a stack, or a service outside a stack. A service's <c>Record</c> is its cutover state.</remarks>
 internal sealed class ImportState(OldSwarm old, NewCluster cluster)
 {
-    private readonly Dictionary<string, NodeDto> _matches = Match(old, cluster);
+    private readonly Dictionary<string, NodeDto> _matches = MatchNodes(old, cluster);
 
     public OldSwarm Old => old;
 
@@ -20,7 +20,7 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
     public bool SharesHosts => _matches.Count > 0;
 
     public IEnumerable<string> Units =>
-        old.Services.Select(service => service.Unit).Distinct().Order(StringComparer.Ordinal);
+        old.Services.Select(service => service.CutoverUnit).Distinct().Order(StringComparer.Ordinal);
 
     public static string Join(IEnumerable<string> names) =>
         string.Join(", ", names.Distinct().Order(StringComparer.Ordinal));
@@ -37,7 +37,7 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
     public bool IsReachable(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reachable.Contains(host);
 
     public IReadOnlyList<OldService> ServicesOf(IEnumerable<string> units) =>
-        [.. old.Services.Where(item => units.Contains(item.Unit)).OrderBy(item => item.Name, StringComparer.Ordinal)];
+        [.. old.Services.Where(item => units.Contains(item.CutoverUnit)).OrderBy(item => item.Name, StringComparer.Ordinal)];
 
     public bool IsMoved(string unit)
     {
@@ -53,18 +53,18 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
             throw new CliException(
                 ExitCode.NotFound, $"the old swarm has no stack, and no service outside a stack, named {name}", null,
                 old.Services.FirstOrDefault(service => service.Name == name) is { } member
-                    ? $"That service moves with its stack: {member.Unit}"
+                    ? $"That service moves with its stack: {member.CutoverUnit}"
                     : Suggestions.DidYouMean(name, Units));
     }
 
-    public IEnumerable<ImportFinding> OtherClusters(IEnumerable<OldService> services) =>
+    public IEnumerable<ImportFinding> OtherClusterBlockers(IEnumerable<OldService> services) =>
         from service in services
         where service.Record is { } record && record.Cluster != cluster.Swarm.Id
         select ImportFinding.Blocker(
             $"service {service.Name}", $"it was cut over to another swarmnet cluster, {service.Record!.Cluster}");
 
     /// <summary>A container of the old node proves the match. Otherwise the host name decides.</summary>
-    private static Dictionary<string, NodeDto> Match(OldSwarm old, NewCluster cluster)
+    private static Dictionary<string, NodeDto> MatchNodes(OldSwarm old, NewCluster cluster)
     {
         var byName = cluster.Nodes.ToLookup(node => node.Description.Hostname ?? "", StringComparer.OrdinalIgnoreCase);
         var matches = new Dictionary<string, NodeDto>(StringComparer.Ordinal);

@@ -30,7 +30,7 @@ internal sealed record NewCluster
     public ServiceDto? Service(string name) => Services.FirstOrDefault(
         service => string.Equals(service.Spec.Name, name, StringComparison.OrdinalIgnoreCase));
 
-    public IReadOnlyList<VolumeCopyDto> CopiesOf(string volume) =>
+    public IReadOnlyList<VolumeCopyDto> VolumeRecordsOf(string volume) =>
         Volumes.FirstOrDefault(item => item.Name == volume)?.Copies ?? [];
 
     public IEnumerable<string> HostsWith(string volume) =>

@@ -49,7 +49,7 @@ internal sealed record OldSwarm
 
     /// <summary>The newest task of each slot, or of each node, that has a live container.</summary>
     public IReadOnlyList<TaskDto> RunningOf(OldService service) =>
-        [.. Newest(service, task => task is { DesiredState: "running", Status.State: "starting" or "running" })];
+        [.. NewestPerSlot(service, task => task is { DesiredState: "running", Status.State: "starting" or "running" })];
 
     /// <summary>A job, or a one-time service that has succeeded. Any update would run it again.</summary>
     public bool IsJob(OldService service) =>
@@ -57,10 +57,10 @@ internal sealed record OldSwarm
 
     private bool HasRunToCompletion(OldService service) =>
         service is { Record: null, Replicas: not 0, Spec.TaskTemplate.RestartPolicy.Condition: not (null or "any") }
-        && Newest(service, _ => true).ToList() is [_, ..] last
+        && NewestPerSlot(service, _ => true).ToList() is [_, ..] last
         && last.TrueForAll(task => task.Status.State == "complete");
 
-    public IEnumerable<TaskDto> Newest(OldService service, Func<TaskDto, bool> matches) => TasksOf(service)
+    public IEnumerable<TaskDto> NewestPerSlot(OldService service, Func<TaskDto, bool> matches) => TasksOf(service)
         .Where(matches).OrderBy(task => task.Slot).ThenByDescending(task => task.CreatedAt)
         .DistinctBy(task => (task.Slot, task.Slot == 0 ? task.NodeId : null));
 }
@@ -92,7 +92,7 @@ internal sealed class OldService
     public string Name => Spec.Name ?? Id;
 
     /// <summary>The unit of a cutover: the name of the service's stack, or its own name outside a stack.</summary>
-    public string Unit => StackNames.Of(Spec.Labels) ?? Name;
+    public string CutoverUnit => StackNames.Of(Spec.Labels) ?? Name;
 
     public bool IsGlobal => Spec.Mode?.Global is not null;
 

@@ -27,16 +27,16 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         var labels = (spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
         spec.Labels = labels;
         spec.Networks = null;
-        task.Networks = [.. service.Networks.Select(Attachment)];
+        task.Networks = [.. service.Networks.Select(WithNetworkName)];
         task.Placement ??= new();
-        task.Placement.Constraints = [.. Constraints(task.Placement.Constraints ?? [], data)];
+        task.Placement.Constraints = [.. TranslateConstraints(task.Placement.Constraints ?? [], data)];
         if (task.LogDriver is null && state.Old.LogDriver is { Name.Length: > 0 } driver)
         {
             task.LogDriver = driver;
             Note($"it gets the swarm's default log driver, {driver.Name}, as its own setting");
         }
         if (spec.EndpointSpec?.Ports is { } ports)
-            spec.EndpointSpec.Ports = [.. ports.Select(Port)];
+            spec.EndpointSpec.Ports = [.. ports.Select(KeepAssignedPort)];
         if (task.ContainerSpec?.Image is { } image && !ImageName.IsImmutable(image))
         {
             labels.TryAdd(ServiceOptions.Pull.Label, "missing");
@@ -45,7 +45,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         if (ServiceOptions.VolumeFailover.Read(state.New.Swarm.Spec.Labels) && data.HostsOf(service).Count > 0
             && labels.TryAdd(ServiceOptions.VolumeFailover.Label, "false"))
             Note("it waits for its volumes, although the cluster's default is to fail over without them");
-        CheckMounts(spec);
+        ReportMounts(spec);
         return spec;
     }
 
@@ -62,7 +62,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         _ => [],
     };
 
-    private NetworkAttachmentDto Attachment(NetworkAttachmentDto attachment)
+    private NetworkAttachmentDto WithNetworkName(NetworkAttachmentDto attachment)
     {
         if (state.Old.Network(attachment.Target) is { } network)
             return attachment with { Target = network.Name };
@@ -70,14 +70,14 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         return attachment;
     }
 
-    private IEnumerable<string> Constraints(IReadOnlyList<string> texts, DataPlanner data)
+    private IEnumerable<string> TranslateConstraints(IReadOnlyList<string> texts, DataPlanner data)
     {
         foreach (var text in texts)
         {
             var constraint = SwarmConstraint.Parse(text);
             if (constraint?.Is("node.id") == true)
             {
-                if (NodeId(text, constraint) is { } translated)
+                if (TranslateNodeId(text, constraint) is { } translated)
                     yield return translated;
                 continue;
             }
@@ -100,7 +100,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         && (constraint.Is("node.role") || constraint.Is("node.hostname"))
         && constraint.Allows(node) != constraint.Allows(newNode);
 
-    private string? NodeId(string text, SwarmConstraint constraint)
+    private string? TranslateNodeId(string text, SwarmConstraint constraint)
     {
         if (state.HostOf(constraint.Value.ToLowerInvariant()) is { } host)
         {
@@ -115,7 +115,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         return null;
     }
 
-    private PortConfigDto Port(PortConfigDto port)
+    private PortConfigDto KeepAssignedPort(PortConfigDto port)
     {
         if (port.PublishedPort != 0 || port.PublishMode == "host")
             return port;
@@ -140,7 +140,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     };
 
     /// <summary>Reports the data of anonymous volumes, including an image's VOLUME, which new tasks lose.</summary>
-    private void CheckMounts(ServiceSpecDto spec)
+    private void ReportMounts(ServiceSpecDto spec)
     {
         var mounts = spec.Mounts().ToList();
         var ofImage = state.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
@@ -160,10 +160,10 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         if (ImportState.Join(unreachable.Select(state.Old.NodeName)) is { Length: > 0 } nodes)
             Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
                 + "VOLUME, the new tasks start with it empty");
-        CheckBindMounts(mounts);
+        ReportBindMounts(mounts);
     }
 
-    private void CheckBindMounts(List<MountDto> mounts)
+    private void ReportBindMounts(List<MountDto> mounts)
     {
         var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
             .ToLookup(source => source.EndsWith("/docker.sock", StringComparison.Ordinal));

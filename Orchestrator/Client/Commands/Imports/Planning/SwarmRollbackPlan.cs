@@ -37,13 +37,13 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
         var desired = old.TasksOf(Old).Where(task => task.DesiredState is "ready" or "running").ToList();
         var needed = RequiredTasks(old);
         var running = desired.Count(task => task.Status.State == "running");
-        var isStillStopped = desired.Exists(CutoverRecord.IsHeld);
+        var isStillStopped = desired.Exists(CutoverRecord.HasStopConstraint);
         // A one-time service has no desired task once it has run.
         var isOneTime = Old.Spec.TaskTemplate?.RestartPolicy?.Condition is "none" or "on-failure";
-        var completed = isOneTime ? old.Newest(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
+        var completed = isOneTime ? old.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
         if (!isStillStopped && running + completed >= needed)
             return null;
-        var error = old.TasksOf(Old).Where(task => !CutoverRecord.IsHeld(task) && task.Status.Err is { Length: > 0 })
+        var error = old.TasksOf(Old).Where(task => !CutoverRecord.HasStopConstraint(task) && task.Status.Err is { Length: > 0 })
             .MaxBy(task => task.UpdatedAt)?.Status.Err;
         return $"{Old.Name} has {running} of {needed} running tasks{(error is null ? "" : $": {error}")}";
     }
@@ -69,17 +69,17 @@ internal sealed class SwarmRollbackPlan
     {
         _state = state;
         var cutOver = state.ServicesOf(units).Where(service => service.Record is not null).ToList();
-        Units = [.. cutOver.Select(service => service.Unit).Distinct()];
-        Removed =
+        Units = [.. cutOver.Select(service => service.CutoverUnit).Distinct()];
+        ServicesToRemove =
         [
             .. state.New.Services.Where(service => cutOver.Exists(old => state.New.Service(old.Name) == service)
                 || (StackNames.Of(service) is { } stack && Units.Contains(stack))),
         ];
-        Findings.AddRange(state.OtherClusters(cutOver));
+        Findings.AddRange(state.OtherClusterBlockers(cutOver));
         foreach (var service in cutOver)
             AddStep(service);
         AddServiceFindings(cutOver, notCutOver: state.ServicesOf(units).Except(cutOver));
-        Findings.AddRange(NewLeftovers(state.New).Where(leftover => leftover.IsStuck)
+        Findings.AddRange(SwarmnetLeftovers(state.New).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(string.Join(", ", Units), leftover.Text)));
         AddLinkFindings();
         Findings = [.. Findings.Distinct()];
@@ -90,7 +90,7 @@ internal sealed class SwarmRollbackPlan
 
     public List<RollbackStep> Services { get; } = [];
 
-    public IReadOnlyList<ServiceDto> Removed { get; }
+    public IReadOnlyList<ServiceDto> ServicesToRemove { get; }
 
     public List<ImportFinding> Findings { get; } = [];
 
@@ -99,10 +99,10 @@ internal sealed class SwarmRollbackPlan
 
     /// <summary>Finds a swarmnet service that is missing from the plan, and so would run next to Swarm's.</summary>
     public ServiceDto? Unplanned(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
-        Services.Exists(step => step.Old.Name == service.Spec.Name) && Removed.All(item => item.Id != service.Id));
+        Services.Exists(step => step.Old.Name == service.Spec.Name) && ServicesToRemove.All(item => item.Id != service.Id));
 
     /// <summary>The swarmnet tasks that may still be running, according to a newer read of the cluster.</summary>
-    public IEnumerable<Leftover> NewLeftovers(NewCluster cluster)
+    public IEnumerable<Leftover> SwarmnetLeftovers(NewCluster cluster)
     {
         var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
         var names = Services.Select(step => step.Old.Name).ToHashSet();
@@ -115,7 +115,7 @@ internal sealed class SwarmRollbackPlan
 
     /// <summary>Swarm would start a task next to one that an interrupted cutover is still stopping.</summary>
     /// <remarks>A lost node is no reason to wait here, since swarmnet never ran the service.</remarks>
-    public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
+    public IEnumerable<Leftover> SwarmLeftovers(OldSwarm old, HostContainers engines)
     {
         var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
         return new Leftovers(old.Nodes, engines, _state.HostOf, _ => true).Of(
@@ -128,11 +128,11 @@ internal sealed class SwarmRollbackPlan
 
     private void AddServiceFindings(List<OldService> cutOver, IEnumerable<OldService> notCutOver)
     {
-        foreach (var added in Removed.Where(item => cutOver.TrueForAll(old => _state.New.Service(old.Name) != item)))
+        foreach (var added in ServicesToRemove.Where(item => cutOver.TrueForAll(old => _state.New.Service(old.Name) != item)))
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
                 "it was added in swarmnet, and is removed with its stack"));
         foreach (var service in notCutOver.Where(service => !_state.Old.IsJob(service)))
-            if (_state.New.Service(service.Name) is { } imported && !Removed.Contains(imported))
+            if (_state.New.Service(service.Name) is { } imported && !ServicesToRemove.Contains(imported))
                 Findings.Add(ImportFinding.InBothSystems(service));
     }
 
@@ -152,7 +152,7 @@ internal sealed class SwarmRollbackPlan
     private void AddStep(OldService service)
     {
         var (record, imported) = (service.Record!, _state.New.Service(service.Name));
-        record = record with { Removed = [.. record.Removed.Union(Removed.Select(item => item.Id))] };
+        record = record with { Removed = [.. record.Removed.Union(ServicesToRemove.Select(item => item.Id))] };
         if (record.HasLeftSwarm || imported is not null) // otherwise swarmnet has not touched the data
             record = WithCurrentDataNodes(record, service, imported);
         if (imported is not null && ImageAndMounts(imported.Spec) != ImageAndMounts(service.Spec))
@@ -229,7 +229,7 @@ internal sealed class SwarmRollbackPlan
     private IEnumerable<string> DataHostsOf(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
-        var copies = _state.New.CopiesOf(volume);
+        var copies = _state.New.VolumeRecordsOf(volume);
         foreach (var copy in copies.Where(copy => copy.Operation is not null))
             Block(subject, $"it is {copy.Operation}: wait until that has finished");
         var active = copies.Where(NewCluster.IsActive).ToList();
@@ -249,7 +249,7 @@ internal sealed class SwarmRollbackPlan
         .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
         .Select(item => item.Spec.Name!);
 
-    private bool StaysInSwarmnet(string user) => Removed.All(item => item.Spec.Name != user.Split('.')[0]);
+    private bool StaysInSwarmnet(string user) => ServicesToRemove.All(item => item.Spec.Name != user.Split('.')[0]);
 
     /// <summary>Records a finding that prevents the rollback, and returns an empty node id.</summary>
     private string Block(string subject, string text)

@@ -29,9 +29,9 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
     private static readonly ImmutableArray<string> SystemPaths =
         ["/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/etc/localtime/", "/etc/timezone/"];
 
-    public bool IsPerSlot => Uses(Mount.Source, ".Task.Slot");
+    public bool IsPerSlot => UsesPlaceholder(Mount.Source, ".Task.Slot");
 
-    public bool IsPerHostname => Uses(Mount.Source, ".Node.Hostname");
+    public bool IsPerHostname => UsesPlaceholder(Mount.Source, ".Node.Hostname");
 
     public bool IsOnHost => Kind is StorageKind.Local or StorageKind.HostPath;
 
@@ -47,7 +47,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
             var isBind = mount.Type is null or "bind";
             if (!isBind && mount.Type != "volume")
                 continue;
-            if (Uses(name, ".Task.ID") || Uses(name, ".Task.Name"))
+            if (UsesPlaceholder(name, ".Task.ID") || UsesPlaceholder(name, ".Task.Name"))
                 yield return new(StorageKind.Temporary, name, mount);
             else if (HostnamePlaceholder().Replace(name, "").Contains("{{", StringComparison.Ordinal)) // unexpanded
                 yield return new(StorageKind.Renamed, name, mount);
@@ -72,7 +72,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
             return kind;
         if (name.Length == 0)
             return StorageKind.Temporary; // an anonymous volume
-        return Uses(name, ".Node.Hostname") ? StorageKind.HostPath : StorageKind.Local;
+        return UsesPlaceholder(name, ".Node.Hostname") ? StorageKind.HostPath : StorageKind.Local;
     }
 
     private static StorageKind KindOf(DriverDto? driver)
@@ -86,7 +86,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         return isDisk ? StorageKind.Local : StorageKind.Remote;
     }
 
-    private static bool Uses(string? text, string field) => text is not null
+    private static bool UsesPlaceholder(string? text, string field) => text is not null
         && text.Contains("{{", StringComparison.Ordinal) && text.Contains(field, StringComparison.Ordinal);
 
     /// <summary>Fills in the Go template placeholders for a label, the service's name and the slot number.</summary>

@@ -51,17 +51,17 @@ internal static partial class UnitLinks
             group (Service: service, Names: (attachment.Aliases ?? []).Append(service.Name)) by network.Name;
         foreach (var network in members)
         {
-            foreach (var link in Pairs(network.Select(member => member.Service.Unit), ImportRisks.SharedNetwork,
+            foreach (var link in LinkAllPairs(network.Select(member => member.Service.CutoverUnit), ImportRisks.SharedNetwork,
                 $"they share network {network.Key}"))
                 yield return link;
             foreach (var (caller, _) in network)
             {
                 // A word in a service's env, command or configs that names another unit's service is a dependency.
-                var tokens = TokensOf(caller, old);
-                tokens.ExceptWith(network.Where(x => x.Service.Unit == caller.Unit).SelectMany(x => x.Names));
-                foreach (var (other, names) in network.Where(member => member.Service.Unit != caller.Unit))
-                    if (names.FirstOrDefault(tokens.Contains) is { } name)
-                        yield return new(caller.Unit, other.Unit, ImportRisks.Dependency,
+                var words = WordsOf(caller, old);
+                words.ExceptWith(network.Where(x => x.Service.CutoverUnit == caller.CutoverUnit).SelectMany(x => x.Names));
+                foreach (var (other, names) in network.Where(member => member.Service.CutoverUnit != caller.CutoverUnit))
+                    if (names.FirstOrDefault(words.Contains) is { } name)
+                        yield return new(caller.CutoverUnit, other.CutoverUnit, ImportRisks.Dependency,
                             $"{caller.Name} refers to {name} on network {network.Key}");
             }
         }
@@ -72,21 +72,21 @@ internal static partial class UnitLinks
         from service in services
         from storage in TaskStorage.Of(service, cluster)
         where storage.Name.Length > 0 && (storage.IsOnHost || storage.Kind == StorageKind.Remote)
-        group (service.Unit, Storage: storage) by storage.Name into users
+        group (service.CutoverUnit, Storage: storage) by storage.Name into users
         let first = users.First().Storage
         where first.Kind == StorageKind.Local || users.Any(user => !user.Storage.Mount.ReadOnly)
-        from link in Pairs(
+        from link in LinkAllPairs(
             users.Select(user => user.Unit), first.Kind == StorageKind.Local ? null : ImportRisks.SharedData,
             $"they share {(first.Mount.Type == "volume" ? "volume" : "the directory")} {users.Key}")
         select link;
 
-    private static IEnumerable<UnitLink> Pairs(IEnumerable<string> units, string? risk, string text) =>
+    private static IEnumerable<UnitLink> LinkAllPairs(IEnumerable<string> units, string? risk, string text) =>
         from first in units.Distinct()
         from second in units.Distinct()
         where string.CompareOrdinal(first, second) < 0
         select new UnitLink(first, second, risk, text);
 
-    private static HashSet<string> TokensOf(OldService service, OldSwarm old)
+    private static HashSet<string> WordsOf(OldService service, OldSwarm old)
     {
         var container = service.Spec.TaskTemplate?.ContainerSpec;
         var configs = old.Configs.Where(config => service.Spec.ConfigNames().Contains(config.Spec.Name))

@@ -6,15 +6,15 @@ namespace Orchestrator.Client.Commands.Stacks.Backups;
 /// <summary>The API requests with which a stack deployment writes or removes one namespace's backup policies.</summary>
 internal sealed class BackupPolicyRequests(NamespaceStep ns)
 {
-    private readonly List<BackupPolicyStep> _warned = [];
+    private readonly List<BackupPolicyStep> _stepsWithWarnings = [];
     private int _sent;
 
     /// <param name="after">the writes of secrets and services, on which the validation of a policy depends</param>
     public IEnumerable<StackRequest> Writes(IReadOnlyList<StackRequest> after) => ns.Steps.Backups.Select(step =>
         new StackRequest(ns.Run, "update backup-policy", step.Volume, ct => SendAsync(step, ct))
         {
-            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Location = step.Location, After = after,
-            Lines =
+            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Location = step.Location, Prerequisites = after,
+            OutputLines =
             [
                 $"{(step.Before is null ? "Creating" : "Updating")} backup policy {step.Volume}",
                 .. step.Differences.Select(line => $"    {line}"),
@@ -25,7 +25,7 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
         new StackRequest(ns.Run, "remove backup-policy", policy.Volume, ct => RemoveAsync(policy.Volume, ct))
         {
             Subject = $"removing backup policy {policy.Volume}", Phase = DeploymentPhases.Prune,
-            Lines = [$"Removing backup policy {policy.Volume}"],
+            OutputLines = [$"Removing backup policy {policy.Volume}"],
         });
 
     private async Task SendAsync(BackupPolicyStep step, CancellationToken ct)
@@ -34,11 +34,11 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
         if (++_sent < ns.Steps.Backups.Length)
         {
             if (warnings.Count > 0)
-                _warned.Add(step);
+                _stepsWithWarnings.Add(step);
             return;
         }
         // Warnings compare the policies of a task's volumes, so earlier writes are repeated to get accurate ones.
-        foreach (var earlier in _warned)
+        foreach (var earlier in _stepsWithWarnings)
             warnings.AddRange(await SetAsync(earlier));
         ServiceUpdateCalls.Warn(ns.Run, [.. warnings.Distinct()]);
 

@@ -55,10 +55,10 @@ internal sealed class DeployedPaths(
 
     public bool HasVolume(string volume) => _volumes.Contains(volume) || _mounted.Contains(volume);
 
-    public bool HasVolumeOf(string name) => VolumeOf(name) is not null;
+    public bool HasVolumeForPath(string name) => VolumeOf(name) is not null;
 
     public string? VolumeOf(string name) =>
-        Array.Find([PathNames.FileVolumeOf(stack, name), PathNames.ObjectOf(stack, name)], HasVolume);
+        Array.Find([PathNames.FileVolumeOf(stack, name), PathNames.VolumeOrSecretOf(stack, name)], HasVolume);
 
     /// <returns>the project path that a service has in a volume at this target, or null</returns>
     public string? VolumePathAt(string service, string target)
@@ -68,31 +68,31 @@ internal sealed class DeployedPaths(
         if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } root)
             return null;
         var isRoot = mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, root);
-        return isRoot ? root : Path.Join(root == PathNames.Project ? "." : root, mount.VolumeOptions.Subpath);
+        return isRoot ? root : Path.Join(root == PathNames.ProjectRoot ? "." : root, mount.VolumeOptions.Subpath);
     }
 
     public bool IsMounted(string volume) => _mounted.Contains(volume);
 
-    public IEnumerable<string?> WritersOf(string volume) => services
+    public IEnumerable<string?> NamesOfServicesWriting(string volume) => services
         .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
 
     /// <summary>The targets at which services mount the upload of a path.</summary>
     /// <param name="service">null for all</param>
     public IEnumerable<FileTargetDto> UploadsOf(string name, string? service = null) =>
-        _uploads[PathNames.ObjectOf(stack, name)].Where(use => service is null || use.Service == service)
+        _uploads[PathNames.VolumeOrSecretOf(stack, name)].Where(use => service is null || use.Service == service)
             .Select(use => use.Target);
 
     /// <summary>A service has the path as an upload or as a volume.</summary>
-    public bool IsInUse(string name) => UploadsOf(name).Any() || _mounted.Contains(PathNames.ObjectOf(stack, name))
+    public bool IsInUse(string name) => UploadsOf(name).Any() || _mounted.Contains(PathNames.VolumeOrSecretOf(stack, name))
         || _mounted.Contains(PathNames.FileVolumeOf(stack, name))
         || _uploads.Contains(PathNames.EmptyFolderOf(stack, name));
 
     /// <summary>The paths that have volumes and overlap one of these.</summary>
-    public List<string> VolumePaths(IReadOnlyCollection<string> names) =>
+    public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> names) =>
     [
         .. names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths)
             .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>())
-            .Where(HasVolumeOf)
+            .Where(HasVolumeForPath)
             .Where(path => names.Any(name => PathNames.Overlap(name, path))),
     ];
 
@@ -133,7 +133,7 @@ internal sealed class DeployedPaths(
 
     /// <summary>The deployed mount may be a parent or a subfolder of the path that the file mounts now.</summary>
     private static IEnumerable<string> PathWithRelatives(string path, List<string> targets, string deployedTarget) =>
-        PathNames.WithParents(path).Union(targets.Select(target => PathNames.Within(target, deployedTarget))
+        PathNames.WithParents(path).Union(targets.Select(target => PathNames.RelativePath(target, deployedTarget))
             .OfType<string>().Select(subfolder => Path.Join(path, subfolder)));
 
     /// <summary><c>./../app/data</c> becomes <c>/app/data</c>.</summary>

@@ -21,7 +21,7 @@ internal static class MovedPaths
             let name = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
             let old = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
             where name is not null && old is not null && !names.Contains(old) && HaveSameSuffix(name, old)
-                && !deployed.HasVolumeOf(name)
+                && !deployed.HasVolumeForPath(name)
             select (Name: name, Old: old)).Distinct().ToList();
         foreach (var (name, old) in moves)
             run.Error.WriteLine($"{name} was {old}, and keeps the data of that path.");
@@ -38,11 +38,11 @@ internal static class MovedPaths
     private static void RequireNoFormerVolume(StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
-        foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.VolumePaths([name]).Count == 0))
+        foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.OverlappingVolumePaths([name]).Count == 0))
         {
             var former = ((string[])["./", "./../", "./../../"]).Select(start => start + TrimLeadingDots(name))
                 .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(name, other)))
-                .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeOf(other));
+                .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeForPath(other));
             if (former is not null)
                 throw new CliException(
                     ExitCode.Conflict,
@@ -55,10 +55,10 @@ internal static class MovedPaths
     /// <returns>the path before the move; null unless it is the moved path, is inside it or is a parent of it</returns>
     private static string? OldPathOf(string name, (string Name, string Old) move)
     {
-        if (PathNames.Within(move.Name, name) is { } inside)
-            return inside.Length == 0 ? move.Old : Path.Join(move.Old == PathNames.Project ? "." : move.Old, inside);
-        return PathNames.Within(name, move.Name) is { } below
-            ? PathNames.WithParents(move.Old).FirstOrDefault(parent => PathNames.Within(parent, move.Old) == below)
+        if (PathNames.RelativePath(move.Name, name) is { } inside)
+            return inside.Length == 0 ? move.Old : Path.Join(move.Old == PathNames.ProjectRoot ? "." : move.Old, inside);
+        return PathNames.RelativePath(name, move.Name) is { } below
+            ? PathNames.WithParents(move.Old).FirstOrDefault(parent => PathNames.RelativePath(parent, move.Old) == below)
             : null;
     }
 

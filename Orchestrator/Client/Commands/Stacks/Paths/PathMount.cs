@@ -33,7 +33,7 @@ internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, stri
 
         void Add(string target, bool isFile)
         {
-            if (PathNames.Within(Target, target.TrimEnd('/')) is { Length: > 0 } relative)
+            if (PathNames.RelativePath(Target, target.TrimEnd('/')) is { Length: > 0 } relative)
                 Root.Tree.AddMountPoint(Path.Join(Subpath, relative), isFile);
         }
     }

@@ -31,7 +31,7 @@ internal static class PathSelection
         var isRemote = run.Address.SocketPath is null;
         var prefersUploads = run.Context.PathExists(plan.Folder)
             && (isRemote || !mayMount || deployed.HasUploadsOrVolumes);
-        var volumes = deployed.VolumePaths([.. uses.Select(use => use.Name)]);
+        var volumes = deployed.OverlappingVolumePaths([.. uses.Select(use => use.Name)]);
         var bindMounts = ExistingBindMounts(plan, uses, deployed, onNodes);
         var undecided = uses.Where(use => !deployed.IsInUse(use.Name) && !bindMounts.Contains(use.Name)
             && !volumes.Exists(path => PathNames.Overlap(path, use.Name)));
@@ -55,7 +55,7 @@ internal static class PathSelection
         // A path that is already deployed as an upload or a volume, or inside a volume, never becomes a bind mount.
         bool IsBindMount(PathUse use) => bindMounts.Any(name => PathNames.Overlap(name, use.Name))
             && !deployed.IsInUse(use.Name)
-            && !volumes.Exists(path => PathNames.Within(path, use.Name) is not null && deployed.IsInUse(path));
+            && !volumes.Exists(path => PathNames.RelativePath(path, use.Name) is not null && deployed.IsInUse(path));
     }
 
     private static List<PathUse> UsesOf(StackPlan plan) => (

@@ -92,7 +92,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>Innermost first, because a folder is read without the volumes inside it.</summary>
     private void KeepExistingVolumes()
     {
-        foreach (var name in deployed.VolumePaths([.. uses.Select(use => use.Name)])
+        foreach (var name in deployed.OverlappingVolumePaths([.. uses.Select(use => use.Name)])
             .OrderByDescending(PathNames.DepthOf))
         {
             var tree = Read(name);
@@ -123,15 +123,15 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private bool BecomesUpload(string name, LocalTree tree)
     {
         var (mounts, volume) = (uses.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
-        var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(use.Name, name) is not null);
+        var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.RelativePath(use.Name, name) is not null);
         if (mounts.Count == 0 || isWritten)
             return false;
         if (!deployed.IsMounted(volume)) // an earlier deployment may have made the switch
             return deployed.UploadsOf(name).Any();
-        var writers = deployed.WritersOf(volume).ToList();
+        var writers = deployed.NamesOfServicesWriting(volume).ToList();
         var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any();
         var nestedWriterNeedsVolume = uses.Exists(use => !use.Mount.ReadOnly
-            && PathNames.Within(name, use.Name) is { Length: > 0 } && !deployed.HasVolumeOf(use.Name));
+            && PathNames.RelativePath(name, use.Name) is { Length: > 0 } && !deployed.HasVolumeForPath(use.Name));
         if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
             return false;
         _warnings.Add($"{name} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
@@ -145,15 +145,15 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
 
     private void AddVolume(string name, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(
-        plan.Name, name, tree, isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.ObjectOf(plan.Name, name)));
+        plan.Name, name, tree, isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.VolumeOrSecretOf(plan.Name, name)));
 
     private PathRoot? EnclosingVolume(string name) => _roots
-        .Where(root => root.Volume is not null && PathNames.Within(root.Name, name) is not null)
+        .Where(root => root.Volume is not null && PathNames.RelativePath(root.Name, name) is not null)
         .MaxBy(root => PathNames.DepthOf(root.Name));
 
     private IEnumerable<(PathRoot Root, string Relative)> VolumesInside(string name) =>
         from root in _roots.OrderBy(root => root.Name, StringComparer.Ordinal)
-        let relative = PathNames.Within(name, root.Name)
+        let relative = PathNames.RelativePath(name, root.Name)
         where root.Volume is not null && relative is { Length: > 0 }
         select (root, relative);
 
@@ -162,8 +162,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     {
         var use = uses.Where(item => PathNames.Overlap(item.Name, name))
             .MinBy(item => Math.Abs(PathNames.DepthOf(item.Name) - PathNames.DepthOf(name)))!;
-        var relative = PathNames.Within(use.Name, name)
-            ?? string.Join('/', PathNames.Within(name, use.Name)!.Split('/').Select(_ => ".."));
+        var relative = PathNames.RelativePath(use.Name, name)
+            ?? string.Join('/', PathNames.RelativePath(name, use.Name)!.Split('/').Select(_ => ".."));
         return LocalTree.Read(
             run.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(use.Source, relative))),
             [.. VolumesInside(name).Select(item => item.Relative)]);
@@ -173,13 +173,13 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private IEnumerable<PathMount> MountsFor(PathUse use)
     {
         var outer = EnclosingVolume(use.Name) ?? _roots.First(root => root.Name == use.Name);
-        yield return new PathMount(use, outer, use.Target, PathNames.Within(outer.Name, use.Name)!);
+        yield return new PathMount(use, outer, use.Target, PathNames.RelativePath(outer.Name, use.Name)!);
         var covered = use.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
-            .Where(target => PathNames.Within(use.Target, target) is { Length: > 0 }).ToList();
+            .Where(target => PathNames.RelativePath(use.Target, target) is { Length: > 0 }).ToList();
         foreach (var (root, relative) in VolumesInside(use.Name))
         {
             var target = Path.Join(use.Target, relative);
-            if (!covered.Exists(other => PathNames.Within(other, target) is not null))
+            if (!covered.Exists(other => PathNames.RelativePath(other, target) is not null))
                 yield return new PathMount(use, root, target, Subpath: "");
         }
     }
@@ -188,10 +188,10 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
     {
         var (name, tree, location) = (root.Name, root.Tree, mounts[0].Use.Service.Location);
-        var secret = PathNames.ObjectOf(plan.Name, name);
+        var secret = PathNames.VolumeOrSecretOf(plan.Name, name);
         var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, location) : null;
         var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
-        AddNote(root, mounts, mayHaveData, isUploaded: earlier is not null);
+        AddNoteOrWarning(root, mounts, mayHaveData, isUploaded: earlier is not null);
         if (HasNothingToUpload(root, isUploaded: earlier is not null))
             return earlier;
         // A volume that started without an upload never gets one.
@@ -240,7 +240,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
     }
 
-    private void AddNote(PathRoot root, List<PathMount> mounts, bool mayHaveData, bool isUploaded)
+    private void AddNoteOrWarning(PathRoot root, List<PathMount> mounts, bool mayHaveData, bool isUploaded)
     {
         var (name, tree) = (root.Name, root.Tree);
         if (mayHaveData)
@@ -261,10 +261,10 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <remarks>The earlier owner is kept, so that another user's checkout replaces no task.</remarks>
     private FileTargetDto OwnerOf(PathMount mount)
     {
-        var users = mount.Root.Volume is null
+        var candidates = mount.Root.Volume is null
             ? [mount]
             : _mounts.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
-        var declared = users.Select(item => (item.Use.Container.User ?? "").Split(':'))
+        var declared = candidates.Select(item => (item.Use.Container.User ?? "").Split(':'))
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
         var earlier = deployed.UploadsOf(mount.Root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
         var local = mount.Root.Tree.IsEmpty ? null : mount.Root.Tree.Root;

@@ -17,7 +17,7 @@ internal static class SyncedPaths
         var nested = uses.FindAll(use => rejected.Exists(root => PathNames.Overlap(root.Name, use.Name)));
         var staying = uses.FindAll(use => nested.Exists(other => PathNames.Overlap(other.Name, use.Name)));
         // A bind mount would hide the data in an existing volume.
-        if (staying.Count == 0 || deployed.VolumePaths([.. staying.Select(use => use.Name)]).Count > 0)
+        if (staying.Count == 0 || deployed.OverlappingVolumePaths([.. staying.Select(use => use.Name)]).Count > 0)
             return [];
         var sources = staying.Where(use => rejected.Exists(root => root.Name == use.Name)).Select(use => use.Source);
         var nodes = (await run.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;

@@ -15,7 +15,7 @@ internal static class UploadModes
     private const string Label = "swarmnet.umask";
 
     private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
-    private const UnixFileMode Read = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+    private const UnixFileMode GroupAndOtherRead = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <param name="trees">see <see cref="PathUploads.Trees"/></param>
     public static async Task<StackPlan> ReuseAsync(
@@ -35,24 +35,24 @@ internal static class UploadModes
     private static async Task<PlannedFile> ReuseAsync(
         Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {
-        var (request, local) = (file.Request!, UmaskOf(run.Context, file.Location.Source.Path));
-        var other = stored is null ? local : UmaskOf(stored);
-        if (other != local)
+        var (request, localUmask) = (file.Request!, UmaskOf(run.Context, file.Location.Source.Path));
+        var storedUmask = stored is null ? localUmask : UmaskOf(stored);
+        if (storedUmask != localUmask)
         {
             if (await StackState.HasSameDataAsync(run, stored!, request, ct))
                 return file with { Request = null };
             if (await StackState.HasSameDataAsync(
-                run, stored!, request with { Data = tree.PackWithUmask(local, other) }, ct))
+                run, stored!, request with { Data = tree.PackWithUmask(localUmask, storedUmask) }, ct))
             {
-                if (((local ^ other) & Read) != 0)
+                if (((localUmask ^ storedUmask) & GroupAndOtherRead) != 0)
                     run.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "
-                        + $"checkout with umask {Format(other)} until its content changes");
+                        + $"checkout with umask {Format(storedUmask)} until its content changes");
                 return file with { Request = null };
             }
         }
-        if (local == DefaultUmask)
+        if (localUmask == DefaultUmask)
             return file;
-        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(local));
+        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(localUmask));
         return file with { Request = request with { Labels = labels } };
     }
 
@@ -62,7 +62,7 @@ internal static class UploadModes
             return DefaultUmask;
         var masked = ~(int)stat.Mode & 0b000_110_110;
         // A umask that withholds reading also withholds execution.
-        return (UnixFileMode)(masked | ((masked & (int)Read) >> 2));
+        return (UnixFileMode)(masked | ((masked & (int)GroupAndOtherRead) >> 2));
     }
 
     private static UnixFileMode UmaskOf(TaskFileDto secret) =>

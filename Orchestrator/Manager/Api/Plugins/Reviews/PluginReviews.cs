@@ -47,14 +47,14 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
             // In parallel, so that the timeouts of several plugins do not add up.
             var outcomes = await Task.WhenAll(
                 manager.State.PluginsFor(ExtensionPoints.Admission).Select(plugin => CallAsync(plugin, call, ct)));
-            Require($"{review.Kind} {review.Name}".TrimEnd(), outcomes);
+            RequireAllowed($"{review.Kind} {review.Name}".TrimEnd(), outcomes);
             _accepted.Add(json);
         }
     }
 
     private string JsonOf(SpecReview review) => review.ToJson(manager.Caller.Name, isDryRun);
 
-    private void Require(string subject, Outcome[] outcomes)
+    private void RequireAllowed(string subject, Outcome[] outcomes)
     {
         string[] refusals =
         [

@@ -53,7 +53,7 @@ internal static class ReviewEndpoint
         if (old is not null)
         {
             OmittedFields.Restore(body, old.Spec);
-            AutoscaleRequests.KeepCount(body, state, old);
+            AutoscaleRequests.KeepReplicaCount(body, state, old);
         }
         var spec = ServiceSpecMapper.Read(body) with
         {

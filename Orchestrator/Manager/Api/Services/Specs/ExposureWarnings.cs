@@ -17,9 +17,9 @@ internal static class ExposureWarnings
             yield break;
         string?[] losses =
         [
-            Loss(stored, spec, "accept every client address", GatewayOptions.AllowedClients),
-            Loss(stored, spec, "require no login", GatewayOptions.BasicAuth, RouteOptions.ForwardAuth),
-            Loss(stored, spec, "require no login", RouteOptions.ForwardAuth, GatewayOptions.BasicAuth),
+            LossWarning(stored, spec, "accept every client address", GatewayOptions.AllowedClients),
+            LossWarning(stored, spec, "require no login", GatewayOptions.BasicAuth, RouteOptions.ForwardAuth),
+            LossWarning(stored, spec, "require no login", RouteOptions.ForwardAuth, GatewayOptions.BasicAuth),
         ];
         foreach (var loss in losses.OfType<string>())
             yield return loss;
@@ -27,7 +27,7 @@ internal static class ExposureWarnings
 
     /// <summary>Warns about the first scope (a host and path prefix) that loses the option.</summary>
     /// <param name="substitute">an option that protects equally: basic auth and forward auth both require login</param>
-    private static string? Loss(
+    private static string? LossWarning(
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
@@ -41,12 +41,12 @@ internal static class ExposureWarnings
         var exception = kept.Length == 0 ? "" : $", except under {string.Join(", ", kept)}";
         return $"{spec.Name} no longer has {option.Flag}: {area} {effect}{exception}";
 
-        bool IsLost((string Host, string Path) at) => Has(stored, at, option) && !IsProtected(at);
+        bool IsLost((string Host, string Path) at) => HasOptionAt(stored, at, option) && !IsProtected(at);
 
-        bool IsProtected((string Host, string Path) at) => Has(spec, at, option) || Has(spec, at, substitute ?? option);
+        bool IsProtected((string Host, string Path) at) => HasOptionAt(spec, at, option) || HasOptionAt(spec, at, substitute ?? option);
     }
 
-    private static bool Has(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
+    private static bool HasOptionAt(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
         ScopedOptions.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
 
     /// <summary>For each domain, the shortest path within the scope that it serves.</summary>

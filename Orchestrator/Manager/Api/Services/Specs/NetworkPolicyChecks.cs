@@ -75,8 +75,8 @@ internal static class NetworkPolicyChecks
     /// <summary>Reports the allow-list entries that name no service, for <c>doctor</c>.</summary>
     public static IEnumerable<string> UnknownCallers(StateSnapshot state, ServiceSpec spec) =>
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
-            .Where(name => IsSameNamespace(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
-            .Select(name => Unknown(spec, name, HintFor(state, spec, name)));
+            .Where(name => NamesOtherServiceInNamespace(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
+            .Select(name => UnknownCallerWarning(spec, name, HintFor(state, spec, name)));
 
     private static ServiceOption? FirstPolicyOption(ServiceSpec spec) =>
         OptionRules.Active(spec).FirstOrDefault(NetworkPolicyOptions.All.Contains);
@@ -89,7 +89,7 @@ internal static class NetworkPolicyChecks
 
     private static string? WarningOf(StateSnapshot state, ServiceSpec spec, CallerName name)
     {
-        if (!IsSameNamespace(spec, name))
+        if (!NamesOtherServiceInNamespace(spec, name))
             return null;
         if (NetworkPolicies.Resolve(state, spec, name) is [var caller, ..])
             return ServiceOptions.NetworkFrom.Of(caller.Spec) is [var owner]
@@ -99,11 +99,11 @@ internal static class NetworkPolicyChecks
 
         // A stack's services are created one by one, and callers usually come last.
         var hint = HintFor(state, spec, name);
-        return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace) ? null : Unknown(spec, name, hint);
+        return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace) ? null : UnknownCallerWarning(spec, name, hint);
     }
 
     /// <summary>Whether it names another service in this namespace. Other namespaces' services stay secret.</summary>
-    private static bool IsSameNamespace(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
+    private static bool NamesOtherServiceInNamespace(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
         && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
         && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);
 
@@ -116,7 +116,7 @@ internal static class NetworkPolicyChecks
             is [var nearest, ..] ? $". Did you mean {nearest}?" : null;
     }
 
-    private static string Unknown(ServiceSpec spec, CallerName name, string? hint) =>
+    private static string UnknownCallerWarning(ServiceSpec spec, CallerName name, string? hint) =>
         $"{spec.Name}: {Label}: there is no service {name.Name}; it is allowed once it exists{hint}";
 
     private static bool Publishes(ServiceSpec spec) => spec.Endpoint is { Ports.IsEmpty: false };

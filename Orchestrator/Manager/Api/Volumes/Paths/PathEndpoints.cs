@@ -31,7 +31,7 @@ internal sealed class PathEndpoints(ApiContext context)
         routes.MapGet("/swarmnet/v1/paths/nodes", SearchAsync).Requires(Verb.Read, "service");
         routes.MapPost("/swarmnet/v1/paths/bind", BindAsync).Requires(Verb.Update, "service");
         routes.MapPost("/swarmnet/v1/paths/reset", ResetAsync).Requires(Verb.Update, "volume");
-        routes.MapGet("/swarmnet/v1/nodes/{id}/paths", OfNodeAsync).Requires(Verb.Update, "node");
+        routes.MapGet("/swarmnet/v1/nodes/{id}/paths", ListForNodeAsync).Requires(Verb.Update, "node");
     }
 
     private Task ListAsync(HttpContext http)
@@ -54,7 +54,7 @@ internal sealed class PathEndpoints(ApiContext context)
     }
 
     /// <summary>Only a cluster-wide role may drain a node, so the state has all namespaces.</summary>
-    private Task OfNodeAsync(HttpContext http)
+    private Task ListForNodeAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
         var node = Lookups.Node(state, http.RouteText("id")).Id;
@@ -132,7 +132,7 @@ internal sealed class PathEndpoints(ApiContext context)
             var isNew = state.ServiceNamed(spec.Name) is null;
             services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
         }
-        return services.Count <= MaxServices && services.Sum(one => one.Paths.Length + one.Volumes.Length) <= MaxMounts
+        return services.Count <= MaxServices && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts
             ? services
             : throw ApiException.Bad(
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");

@@ -21,19 +21,19 @@ internal static class PathVolumeAdmission
             if (old is not null)
                 RejectVolumeReplacedByBind(old, next.Spec);
             if (userAgent != UserAgents.Swarmnet && StackObjects.StackOf(next) is { } stack)
-                AdmitOlderClient(state.In(next.Namespace), stack, old, next.Spec);
+                RejectBindsOverStoredData(state.In(next.Namespace), stack, old, next.Spec);
         }
     }
 
     /// <summary>Rejects a new bind mount at the target of an upload, or of a path whose data is stored.</summary>
-    private static void AdmitOlderClient(StateSnapshot state, string stack, ServiceSpec? old, ServiceSpec next)
+    private static void RejectBindsOverStoredData(StateSnapshot state, string stack, ServiceSpec? old, ServiceSpec next)
     {
-        var known = (old?.Template.AllMounts() ?? []).Select(mount => mount.Source).ToHashSet();
+        var oldSources = (old?.Template.AllMounts() ?? []).Select(mount => mount.Source).ToHashSet();
         var added = next.Template.AllMounts()
-            .Where(mount => mount.Type == MountType.Bind && !known.Contains(mount.Source)).ToList();
+            .Where(mount => mount.Type == MountType.Bind && !oldSources.Contains(mount.Source)).ToList();
         if (added.Count == 0)
             return;
-        var used = new StackObjects(state, stack).Services.Select(service => service.Spec.Template)
+        var namesInStack = new StackObjects(state, stack).Services.Select(service => service.Spec.Template)
             .SelectMany(template => template.AllSecrets().Where(Uploads.IsUpload).Select(secret => secret.Name)
                 .Concat(template.AllMounts().Select(mount => mount.Source))).ToHashSet();
         foreach (var bind in added)
@@ -41,7 +41,7 @@ internal static class PathVolumeAdmission
             var target = UploadNames.Target + bind.Target.TrimEnd('/');
             var hidden = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == target)?.Name
                 ?? CandidateNames(stack, bind.Source)
-                    .FirstOrDefault(name => used.Contains(name) || CurrentCopies.Of(state, name).Length > 0);
+                    .FirstOrDefault(name => namesInStack.Contains(name) || CurrentCopies.Of(state, name).Length > 0);
             if (hidden is not null)
                 throw ApiException.Conflict($"the bind mount of {bind.Source} would hide the files that stack {stack} "
                     + $"keeps in {hidden}: deploy with swarmnet 0.4 or later");
@@ -57,7 +57,7 @@ internal static class PathVolumeAdmission
             suffix = $"/{part}{suffix}";
             foreach (var prefix in (string[])[".", "./..", "~"])
             {
-                yield return PathNames.ObjectOf(stack, prefix + suffix);
+                yield return PathNames.VolumeOrSecretOf(stack, prefix + suffix);
                 yield return PathNames.FileVolumeOf(stack, prefix + suffix);
             }
         }

@@ -58,7 +58,7 @@ internal static class UnpinnedPaths
         var mounts = new ServicePaths(spec, HostPathPins.HostPathsOf(spec).Where(path =>
             path.IsWritable && MountSources.IsData(path.Source)));
         if (mounts.Paths.IsEmpty || mounts.AllowsFailover || mounts.NeedsSeveralNodes
-            || (!mounts.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
+            || (!mounts.LocalVolumeNames.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
         var fitsSeveralNodes = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
         return fitsSeveralNodes ? mounts.Paths[0].Source : null;

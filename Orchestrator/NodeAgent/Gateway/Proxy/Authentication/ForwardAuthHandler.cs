@@ -39,7 +39,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
             {
                 while (reply == LocalReply.NoTask)
                 {
-                    if (await hold.WaitAsync(now => Choose([], now), wasRefused: true) is null)
+                    if (await hold.WaitAsync(now => ChooseBackend([], now), wasRefused: true) is null)
                         return hold.Refusal;
                     reply = await SendAsync(exchange);
                 }
@@ -60,7 +60,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit.Token);
         ForwardingHeaders.RemoveForged(exchange);
         List<Backend> tried = [];
-        while (tried.Count < MaxAttempts && Choose(tried, exchange.Time.GetTimestamp()) is { } backend)
+        while (tried.Count < MaxAttempts && ChooseBackend(tried, exchange.Time.GetTimestamp()) is { } backend)
         {
             tried.Add(backend);
             using var request = RequestFor(exchange, backend);
@@ -73,7 +73,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
                 if ((int)response.StatusCode is < 200 or >= 500)
                     return LocalReply.AuthUnavailable;
                 backend.Breaker.RecordSuccess();
-                return Decide(exchange, response, await response.Content.ReadAsByteArrayAsync(linked.Token));
+                return ReplyFor(exchange, response, await response.Content.ReadAsByteArrayAsync(linked.Token));
             }
             catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException
                 or ObjectDisposedException)
@@ -111,7 +111,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
     private static bool IsForwarded(string name) => RouteOptions.IsRequestHeader(name) && !WithheldPrefixes.Any(
         prefix => ReservedHeaders.Normalize(name).StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
-    private Backend? Choose(List<Backend> tried, long now)
+    private Backend? ChooseBackend(List<Backend> tried, long now)
     {
         var backend = _server?.Pool.Choose(new BackendQuery { Tried = tried, Now = now }, evenEjected: true);
         backend?.Breaker.OnChosen(now);
@@ -142,7 +142,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
         void Add(string name, string value) => request.Headers.TryAddWithoutValidation(name, value);
     }
 
-    private LocalReply? Decide(Exchange exchange, HttpResponseMessage response, byte[] body)
+    private LocalReply? ReplyFor(Exchange exchange, HttpResponseMessage response, byte[] body)
     {
         var cookies = ValuesOf(response, SetCookie);
         if (response.IsSuccessStatusCode)

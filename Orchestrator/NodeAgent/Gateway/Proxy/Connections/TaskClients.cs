@@ -30,7 +30,7 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
     {
         var network = _networks.Where(pair => pair.Subnets.Contains(task.Address)).Select(pair => pair.Network)
             .FirstOrDefault();
-        if (network?.Sites.Contains(site.Id) == true)
+        if (network?.ReachableServices.Contains(site.Id) == true)
             return true; // the task shares a network with the site, so it could bypass the gateway anyway
         if (client.Equals(task.Address))
             return allowed.Contains(task.Node); // the task itself is the client: its node must be listed too

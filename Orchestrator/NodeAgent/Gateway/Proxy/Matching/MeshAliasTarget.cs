@@ -12,12 +12,12 @@ internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> 
     /// <summary>Weights services by their ready tasks. If none has any, prefers one that queues requests.</summary>
     public Upstream Choose(string client)
     {
-        var tasks = 0;
+        var readyTasks = 0;
         foreach (var upstream in upstreams)
-            tasks += upstream.Service.Tasks.Length;
+            readyTasks += upstream.Service.Tasks.Length;
         // Session affinity by client address, or else round robin.
-        var ticket = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
-        var index = (int)(ticket % (ulong)Math.Max(tasks, 1));
+        var hashOrCounter = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
+        var index = (int)(hashOrCounter % (ulong)Math.Max(readyTasks, 1));
         foreach (var upstream in upstreams)
             if ((index -= upstream.Service.Tasks.Length) < 0)
                 return upstream;

@@ -21,7 +21,7 @@ internal sealed class PathVariants(List<string> segments, int fixedCount)
                 return null;
             foreach (var part in parts)
             {
-                var folded = Fold(part);
+                var folded = NormalizeSegment(part);
                 if (folded is "." or "..")
                     return null;
                 var name = folded.TrimEnd('.');
@@ -36,7 +36,7 @@ internal sealed class PathVariants(List<string> segments, int fixedCount)
     }
 
     public static string[] SegmentsOf(string prefix) =>
-        [.. prefix.Split('/').Select(part => Fold(part).TrimEnd('.')).Where(name => name.Length > 0)];
+        [.. prefix.Split('/').Select(part => NormalizeSegment(part).TrimEnd('.')).Where(name => name.Length > 0)];
 
     /// <summary>Whether some interpretation has the prefix. It may skip any segment after the fixed ones.</summary>
     /// <param name="prefix">see <see cref="SegmentsOf"/></param>
@@ -63,7 +63,7 @@ internal sealed class PathVariants(List<string> segments, int fixedCount)
         return null;
     }
 
-    private static string Fold(string segment)
+    private static string NormalizeSegment(string segment)
     {
         var folded = new StringBuilder(segment.Length);
         foreach (var next in segment)

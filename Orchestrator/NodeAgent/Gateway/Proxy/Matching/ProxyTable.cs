@@ -12,18 +12,18 @@ internal sealed class ProxyTable
     /// <summary>The next table reuses these, with their caches of verified passwords.</summary>
     private readonly Dictionary<(ServiceId Service, string File), BasicAuthHandler> _basicAuth = [];
 
-    private ProxyTable(ProxyConfig config, Dictionary<ServiceId, Upstream> upstreams, ProxyTable? before)
+    private ProxyTable(ProxyConfig config, Dictionary<ServiceId, Upstream> upstreams, ProxyTable? previous)
     {
         Upstreams = upstreams;
         Hosts = new HostTable<PathTable>(config.Services
-            .SelectMany(service => RoutesOf(service, before))
+            .SelectMany(service => RoutesOf(service, previous))
             .GroupBy(route => route.Spec.Host, StringComparer.Ordinal)
             .Select(host => (host.Key, new PathTable(host))));
-        Certificates = new CertificateTable(config.Certificates, before?.Certificates);
+        Certificates = new CertificateTable(config.Certificates, previous?.Certificates);
         TrustedProxies = new AddressRanges(config.Settings.TrustedProxies);
         ProxyProtocolPeers = new AddressRanges(config.Settings.ProxyProtocolPeers);
         Clients = new TaskClients(config.Networks);
-        Source = SourceOf(config);
+        SourceAddress = SourceOf(config);
         AcmeThumbprint = config.Settings.AcmeThumbprint;
         Placement = config.Settings.Placement;
         HasRoutes = config.Services.Any(service => !service.Http.Routes.IsEmpty);
@@ -36,7 +36,7 @@ internal sealed class ProxyTable
             ByAlias[new IPEndPoint(IPAddress.Parse(group.Key.Address), group.Key.Port)] = new(group.Key, [.. group]);
         foreach (var caller in config.Callers)
             foreach (var address in caller.Addresses)
-                Callers[IPAddress.Parse(address)] = caller;
+                CallersByAddress[IPAddress.Parse(address)] = caller;
     }
 
     public static ProxyTable Empty => new(new ProxyConfig(), [], null);
@@ -53,7 +53,7 @@ internal sealed class ProxyTable
 
     public TaskClients Clients { get; }
 
-    public IPAddress? Source { get; }
+    public IPAddress? SourceAddress { get; }
 
     public string AcmeThumbprint { get; }
 
@@ -66,7 +66,7 @@ internal sealed class ProxyTable
     /// <summary>An alias is the address and port of a service name, like a port of a Kubernetes Service.</summary>
     public Dictionary<IPEndPoint, MeshAliasTarget> ByAlias { get; } = [];
 
-    public Dictionary<IPAddress, ProxyCaller> Callers { get; } = [];
+    public Dictionary<IPAddress, ProxyCaller> CallersByAddress { get; } = [];
 
     /// <summary>Also updates the upstreams that both tables share.</summary>
     public ProxyTable Next(ProxyConfig config, TimeProvider time)
@@ -103,7 +103,7 @@ internal sealed class ProxyTable
         return path.IsEmpty ? (null, true) : (paths.Find(path), false);
     }
 
-    private IEnumerable<GatewayRoute> RoutesOf(ProxyService service, ProxyTable? before)
+    private IEnumerable<GatewayRoute> RoutesOf(ProxyService service, ProxyTable? previous)
     {
         var http = service.Http;
         var reserved = http.Scopes.IsEmpty ? null : new ReservedHeaders(http.Scopes);
@@ -125,7 +125,7 @@ internal sealed class ProxyTable
         {
             var key = (service.Id, file);
             return _basicAuth[key] = _basicAuth.GetValueOrDefault(key)
-                ?? before?._basicAuth.GetValueOrDefault(key) ?? new BasicAuthHandler(file);
+                ?? previous?._basicAuth.GetValueOrDefault(key) ?? new BasicAuthHandler(file);
         }
     }
 }

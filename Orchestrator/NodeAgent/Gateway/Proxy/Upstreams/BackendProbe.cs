@@ -42,7 +42,7 @@ internal sealed class BackendProbe(TimeProvider time)
     {
         var sites = table.Upstreams.Values.Select(upstream => upstream.Service)
             .Where(service => !service.Http.Routes.IsEmpty && !service.Tasks.IsEmpty).ToArray();
-        var results = await Task.WhenAll(sites.Select(site => IsReachableAsync(site, table.Source)));
+        var results = await Task.WhenAll(sites.Select(site => IsReachableAsync(site, table.SourceAddress)));
         var down = sites.Where((_, index) => !results[index]).ToArray();
         return new SiteReachability(
             AreAllDown: down.Length > 0 && down.Length == sites.Length,

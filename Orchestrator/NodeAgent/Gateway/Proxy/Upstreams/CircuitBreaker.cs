@@ -1,7 +1,7 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>Ejects one task from load balancing after consecutive failures, like Envoy's outlier detection.</summary>
-internal sealed class CircuitBreaker(long frequency)
+internal sealed class CircuitBreaker(long ticksPerSecond)
 {
     private int _failures;
 
@@ -9,7 +9,7 @@ internal sealed class CircuitBreaker(long frequency)
     private long _trialAt;
 
     /// <summary>The current ejection time, in timestamp units.</summary>
-    private long _period;
+    private long _ejectionTicks;
     private long _ejectedAt;
 
     public bool IsEjected => Volatile.Read(ref _trialAt) != 0;
@@ -24,13 +24,13 @@ internal sealed class CircuitBreaker(long frequency)
     {
         var due = Volatile.Read(ref _trialAt);
         if (due != 0 && due <= now)
-            Interlocked.CompareExchange(ref _trialAt, now + _period, due);
+            Interlocked.CompareExchange(ref _trialAt, now + _ejectionTicks, due);
     }
 
     public void RecordSuccess()
     {
         if (_failures != 0)
-            (_failures, _period, _trialAt) = (0, 0, 0);
+            (_failures, _ejectionTicks, _trialAt) = (0, 0, 0);
     }
 
     /// <returns>whether the failures warrant an ejection</returns>
@@ -41,16 +41,16 @@ internal sealed class CircuitBreaker(long frequency)
     public void Eject(TimeSpan time, bool isUnreachable, long now)
     {
         IsUnreachable = isUnreachable;
-        var full = (long)(time.TotalSeconds * frequency);
+        var full = (long)(time.TotalSeconds * ticksPerSecond);
         if (!isUnreachable)
-            _period = full;
-        else if (!IsEjected || _period == 0)
-            _period = Math.Min(full, frequency); // the first ejection lasts one second
-        else if (now - _ejectedAt >= _period)
-            _period = Math.Min(full, _period * 2); // a trial request has failed
+            _ejectionTicks = full;
+        else if (!IsEjected || _ejectionTicks == 0)
+            _ejectionTicks = Math.Min(full, ticksPerSecond); // the first ejection lasts one second
+        else if (now - _ejectedAt >= _ejectionTicks)
+            _ejectionTicks = Math.Min(full, _ejectionTicks * 2); // a trial request has failed
         else
             return; // a failure within the current ejection does not extend it
         _ejectedAt = now;
-        Volatile.Write(ref _trialAt, now + _period);
+        Volatile.Write(ref _trialAt, now + _ejectionTicks);
     }
 }

@@ -25,7 +25,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     private List<Backend>? _tried;
     private long _startedAt;
     private bool _isSticky;
-    private ulong? _cookie;
+    private ulong? _stickyHash;
     private HttpRequestMessage? _message;
     private bool _isHalfOpen; // the task's circuit breaker had ejected it, so this attempt tests it (half-open)
     private bool? _countedAsFailed;
@@ -49,7 +49,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public TimeSpan Duration => exchange.Time.GetElapsedTime(_startedAt);
 
     /// <summary>Set if the response was withheld in favour of a retry on this task.</summary>
-    public Backend? Next { get; private set; }
+    public Backend? RetryBackend { get; private set; }
 
     /// <summary>The task responded with an error that counts for retries and the circuit breaker.</summary>
     public bool HasServerError { get; private set; }
@@ -62,7 +62,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     /// <summary>Counts the outcome for the task's revision. A success may later change to a failure, but not back.
     /// Retries are not counted, because they would carry the failures of one revision to the other.</summary>
-    public void Count(bool hasFailed)
+    public void CountOutcome(bool hasFailed)
     {
         if (exchange.Attempts > 1 || _countedAsFailed == true || _countedAsFailed == hasFailed)
             return;
@@ -72,7 +72,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     }
 
     /// <returns>the task for the first attempt, or null if none is ready</returns>
-    public Backend? Begin()
+    public Backend? BeginRequest()
     {
         var request = exchange.Http.Request;
         var method = request.Method;
@@ -80,7 +80,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         var isIdempotent = HttpMethods.IsGet(method) || HttpMethods.IsHead(method) || HttpMethods.IsOptions(method)
             || HttpMethods.IsPut(method) || HttpMethods.IsDelete(method);
         (_body, IsRepeatable, SuspectedCrashes) = (null, isIdempotent && !hasBody, 0);
-        _cookie = StickyCookies.Read(exchange);
+        _stickyHash = StickyCookies.Read(exchange);
         IsGrpc = hasBody && HttpProtocol.IsHttp2(request.Protocol) && IsGrpcType(request.ContentType);
         ForwardingHeaders.RemoveForged(exchange);
 
@@ -96,15 +96,15 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public Backend? ChooseFirst(long now)
     {
         _tried = null;
-        var (pool, query) = (exchange.Upstream!.Pool, Query(now));
-        var sticky = _cookie is { } hash ? pool.Sticky(hash, query) : null;
+        var (pool, query) = (exchange.Upstream!.Pool, BackendQueryAt(now));
+        var sticky = _stickyHash is { } hash ? pool.Sticky(hash, query) : null;
         _isSticky = sticky is not null;
         return sticky ?? pool.Choose(query, evenEjected: true);
     }
 
-    public void Start(Backend backend)
+    public void StartAttempt(Backend backend)
     {
-        (exchange.Backend, Next, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
+        (exchange.Backend, RetryBackend, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
         var isImmediate = exchange.Attempts++ == 0 && exchange.Hold is null; // not retried, and not queued for a task
         _startedAt = isImmediate ? exchange.BeganAt : exchange.Time.GetTimestamp();
         (_message, _isHalfOpen) = (null, backend.Breaker.IsEjected);
@@ -116,7 +116,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public bool HasAlternative()
     {
         (_tried ??= []).Add(exchange.Backend!);
-        return exchange.Upstream!.Pool.Choose(Query(exchange.Time.GetTimestamp()), evenEjected: true) is not null;
+        return exchange.Upstream!.Pool.Choose(BackendQueryAt(exchange.Time.GetTimestamp()), evenEjected: true) is not null;
     }
 
     /// <param name="wasSent">the task may have received the request</param>
@@ -136,7 +136,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         if (isExhausted || cannotResend)
             return null;
         (_tried ??= []).Add(exchange.Backend!);
-        var (pool, query) = (upstream.Pool, Query(exchange.Time.GetTimestamp()));
+        var (pool, query) = (upstream.Pool, BackendQueryAt(exchange.Time.GetTimestamp()));
         var next = pool.Choose(query, evenEjected: !wasSent);
         if (next is null || (SuspectedCrashes > 0 && !pool.HasSpare(next, query)))
             return null;
@@ -172,8 +172,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             exchange.Backend.HasServedPlainHttp = true;
         var status = (int)proxyResponse.StatusCode;
         HasServerError = status is 500 or 502 or 503 or 504;
-        Count(hasFailed: status >= StatusCodes.Status500InternalServerError);
-        if (HasServerError && (Next = ChooseRetry(wasSent: true, status)) is not null)
+        CountOutcome(hasFailed: status >= StatusCodes.Status500InternalServerError);
+        if (HasServerError && (RetryBackend = ChooseRetry(wasSent: true, status)) is not null)
             return false;
         MergeEqualLengths(proxyResponse.Content.Headers);
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
@@ -264,11 +264,11 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         return true;
     }
 
-    private BackendQuery Query(long now)
+    private BackendQuery BackendQueryAt(long now)
     {
         // Like sessionAffinity: ClientIP in Kubernetes.
         var bySource = exchange.Upstream!.Service.BySource || exchange.Alias is { BySource: true };
-        var affinity = bySource ? StableHash.Of(exchange.Client.Text) : _cookie;
+        var affinity = bySource ? StableHash.Of(exchange.Client.Text) : _stickyHash;
         return new BackendQuery(exchange.Port == 0, _tried, affinity, now) { HasSession = bySource && _tried is null };
     }
 }

@@ -37,7 +37,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         try
         {
             upstream.Budget.CountRequest();
-            var backend = attempt.Begin();
+            var backend = attempt.BeginRequest();
             var (reply, isHttp2) = (LocalReply.NoTask, UsesHttp2(exchange));
             hold ??= upstream.Service.Http.Hold; // the configuration that removed the last task may have added it
             var mayHold = hold is not null;
@@ -46,7 +46,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 backend ??= await WaitForBackendAsync(exchange, hold!, reply == LocalReply.ConnectFailed);
                 if (backend is null)
                     return exchange.Hold?.Refusal ?? LocalReply.TooManyHeld;
-                attempt.Start(backend);
+                attempt.StartAttempt(backend);
                 ForwarderError? error = null; // stays null if the task was removed meanwhile
                 try
                 {
@@ -66,7 +66,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 mayHold = hold is not null && MayHoldAfter(attempt, reply);
                 if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
                     RecordOutcome(exchange, backend, reply);
-                var isFinal = reply is null && attempt.Next is null; // the task's response was not withheld for a retry
+                var isFinal = reply is null && attempt.RetryBackend is null; // the task's response was not withheld for a retry
                 if (http.Response.HasStarted || isFinal)
                     return EndResponse(exchange, reply);
                 backend = PrepareRetry(exchange, reply, mayHold);
@@ -94,7 +94,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     /// <summary>Discards the failed response. Returns the task for the next attempt, or null.</summary>
     private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayHold)
     {
-        var backend = exchange.Attempt.Next ?? ChooseRetryBackend(exchange.Attempt, reply!);
+        var backend = exchange.Attempt.RetryBackend ?? ChooseRetryBackend(exchange.Attempt, reply!);
         if (backend is null && mayHold)
             exchange.Attempts--; // a failed connection that leads to waiting uses up no retry
         exchange.Http.Response.Clear();
@@ -191,7 +191,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         var isAbandoned = reply == LocalReply.ClientClosed && attempt.AwaitsResponse
             && attempt.Duration >= AbandonedAfter;
         if (hasFailed || isAbandoned)
-            attempt.Count(hasFailed: true);
+            attempt.CountOutcome(hasFailed: true);
         if (hasFailed)
             upstream.Pool.RecordFailure(
                 backend, upstream.Service.Http.Policy, reply == LocalReply.ConnectFailed, exchange.Time.GetTimestamp());

@@ -15,8 +15,8 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     private volatile CancellationTokenSource _outage = new();
     private TaskCompletionSource? _changed;
     private long _idleAt = long.MinValue;
-    private int _active;
-    private long _admitted;
+    private int _inFlight;
+    private long _arrivals;
 
     public ProxyService Service => _service;
 
@@ -30,7 +30,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
 
     public ServiceLoad Load => new()
     {
-        Service = _service.Id, InFlight = Volatile.Read(ref _active), Admitted = Interlocked.Read(ref _admitted),
+        Service = _service.Id, InFlight = Volatile.Read(ref _inFlight), Admitted = Interlocked.Read(ref _arrivals),
     };
 
     /// <summary>The service has left the configuration.</summary>
@@ -98,13 +98,13 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>Applies the limit of concurrent requests. After true, call <see cref="Leave"/>.</summary>
     public bool TryEnter()
     {
-        Interlocked.Increment(ref _admitted);
+        Interlocked.Increment(ref _arrivals);
         var max = _service.Http.Policy.MaxRequests;
-        if (Interlocked.Increment(ref _active) <= max || max == 0)
+        if (Interlocked.Increment(ref _inFlight) <= max || max == 0)
             return true;
         Leave();
         return false;
     }
 
-    public void Leave() => Interlocked.Decrement(ref _active);
+    public void Leave() => Interlocked.Decrement(ref _inFlight);
 }

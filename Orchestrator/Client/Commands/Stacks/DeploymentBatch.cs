@@ -5,7 +5,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Sends a deployment's API writes to a manager as one batch, for a dry run or to submit them.</summary>
-internal static class RequestPlan
+internal static class DeploymentBatch
 {
     /// <summary>Above the manager's own limit, which allows for slow admission plugins.</summary>
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(6);
@@ -111,7 +111,7 @@ internal static class RequestPlan
                 Unchanged = IsUnchanged(request),
                 Query = request.Query,
                 Phase = request.Phase,
-                After = [.. request.After.Select(other => indexes[other])],
+                After = [.. request.Prerequisites.Select(other => indexes[other])],
                 Optional = request.Tolerates is not null,
                 Force = request.IsForced,
                 RegistryAuth = isSubmission ? request.RegistryAuth : null,

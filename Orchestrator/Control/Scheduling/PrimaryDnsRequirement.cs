@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling;
 /// The agent feature that a task requires if its network has a DNS name <c>primary.SERVICE</c>, which resolves to a
 /// replicated database's primary. Agents before version 0.4 would forward that name to upstream DNS. Pure.
 /// </summary>
-internal static class PrimaryNameNeeds
+internal static class PrimaryDnsRequirement
 {
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {

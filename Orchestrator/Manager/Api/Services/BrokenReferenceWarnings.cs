@@ -5,7 +5,7 @@ using Orchestrator.Core.Access;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>Warns about references to another service that an update or removal breaks. Pure.</summary>
-internal static class CutoffWarnings
+internal static class BrokenReferenceWarnings
 {
     private const int MaxListed = 10;
 
