@@ -74,7 +74,7 @@ internal sealed class NodeHolds
             return null;
         var remaining = UsageAfterJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, remaining, skipped: 0, shared: []);
-        _schedulingRun.Preemptions.Claim(claimant.Who, node, remaining);
+        _schedulingRun.Preemptions.Claim(claimant.Preemptor, node, remaining);
         _heldNodes.Add((node, claimant.Group.Request.Spec, grant));
         _holders.Add(ns, task.Id);
         var hold = new Nomination { Node = node.Node.Id, At = existing?.At ?? _schedulingRun.Now, IsHold = true };

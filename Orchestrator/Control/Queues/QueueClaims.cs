@@ -36,7 +36,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
             return RenewNomination(claimant, blocked);
         while (taskIndex < count && TryReclaim(claimant, blocked, taskIndex))
             taskIndex++;
-        if (taskIndex < count && claimant.Who.Priority.MayPreempt)
+        if (taskIndex < count && claimant.Preemptor.Priority.MayPreempt)
             taskIndex += PreemptByPriority(claimant, blocked, taskIndex);
         if (taskIndex < count && TryHoldNode(claimant, blocked, taskIndex))
             taskIndex++;
@@ -65,7 +65,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         var task = blocked.Tasks[0];
         if (run.Table.Find(task.Nomination!.Node.Value) is not { } node)
             return false;
-        var isEligible = (claimant.Who.OnlyNode ?? node) == node && NodeFilters.Fixed.PassAll(claimant.Group, node);
+        var isEligible = (claimant.Preemptor.OnlyNode ?? node) == node && NodeFilters.Fixed.PassAll(claimant.Group, node);
         if (!isEligible || run.Preemptions.PlanWithoutVictims(claimant.Group, node) is not { } plan)
             return false;
         Claim(claimant, plan, task, reason: "");
@@ -121,7 +121,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int firstIndex)
     {
         var (taskIndex, plannedBefore) = (firstIndex, run.Preemptions.Planned.Count);
-        foreach (var text in run.Preemptions.Preempt(claimant.Who, blocked.Tasks[firstIndex..], blocked.Reason)
+        foreach (var text in run.Preemptions.Preempt(claimant.Preemptor, blocked.Tasks[firstIndex..], blocked.Reason)
             .TakeWhile(text => text != blocked.Reason)) // an unchanged reason means that nothing was claimed
             ChargeToQueue(claimant, blocked.Indexes[taskIndex++], text);
         RecordPreemptions(plannedBefore);
@@ -131,7 +131,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     private void Claim(Claimant claimant, EvictionPlan plan, ServiceTask task, string reason)
     {
         var plannedBefore = run.Preemptions.Planned.Count;
-        run.Preemptions.Apply(claimant.Who, plan, task, reason);
+        run.Preemptions.Apply(claimant.Preemptor, plan, task, reason);
         _claimCounts[claimant.Queue] = _claimCounts.GetValueOrDefault(claimant.Queue) + 1;
         RecordPreemptions(plannedBefore);
     }

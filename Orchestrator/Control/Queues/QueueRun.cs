@@ -240,7 +240,7 @@ internal sealed class QueueRun
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
             hasClaim = _claims.Resolve(
-                new Claimant(blocked.Who, queue, demand, _waitingSince[batch.Key]) { IsReplacement = isReplacement },
+                new Claimant(blocked.Preemptor, queue, demand, _waitingSince[batch.Key]) { IsReplacement = isReplacement },
                 blocked);
         _run.Blocked.Clear();
         return hasClaim;

@@ -49,7 +49,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double minLevel)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
-        var initial = preemptions.UsageBeforeVictims(claimant.Who, node);
+        var initial = preemptions.UsageBeforeVictims(claimant.Preemptor, node);
         var (chosen, usageLeft) = (new List<Occupant[]>(), initial);
         foreach (var occupant in occupants.Where(item => donors.ContainsKey(QueueOf(item)))
             .OrderByDescending(item => donors[QueueOf(item)]))

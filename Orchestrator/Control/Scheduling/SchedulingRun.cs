@@ -343,4 +343,4 @@ internal sealed class SchedulingRun(
 
 /// <summary>Identical tasks that fit nowhere now.</summary>
 /// <param name="Indexes">their positions among all waiting tasks</param>
-internal sealed record BlockedTasks(Preemptor Who, ServiceTask[] Tasks, int[] Indexes, string Reason);
+internal sealed record BlockedTasks(Preemptor Preemptor, ServiceTask[] Tasks, int[] Indexes, string Reason);

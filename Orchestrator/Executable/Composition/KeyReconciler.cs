@@ -42,7 +42,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             {
                 await ReplaceLogKeyAsync(ct);
                 autolock.LogKeyReplaced();
-                LogSealed(logger);
+                LogOldKeysRetired(logger);
             }
             var roots = CaRotations.RootsOf(cluster);
             if (!HasStored(roots))
@@ -77,7 +77,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
     private static partial void LogApplied(ILogger logger, string state);
 
     [LoggerMessage(LogLevel.Information, "autolock: no key from before autolock can decrypt the Raft log any more")]
-    private static partial void LogSealed(ILogger logger);
+    private static partial void LogOldKeysRetired(ILogger logger);
 
     [LoggerMessage(LogLevel.Warning, "cannot apply the cluster's unlock key to this disk, retrying: {Error}")]
     private static partial void LogFailed(ILogger logger, string error);

@@ -150,7 +150,7 @@ internal sealed partial class GroupAdmission(
         {
             throw new RefusedException(503, e.Message) { Leader = node.Status.LeaderMember?.Address ?? "" };
         }
-        LogTaken(logger, joining.Node, joining.Address, joining.Id);
+        LogAdmitted(logger, joining.Node, joining.Address, joining.Id);
         if (status.Membership.Voters() >= ManyVoters)
             LogMany(logger, status.Membership.Voters());
     }
@@ -183,7 +183,7 @@ internal sealed partial class GroupAdmission(
     };
 
     [LoggerMessage(LogLevel.Information, "Node {Node} at {Address} is member {Member} of the Raft group")]
-    private static partial void LogTaken(ILogger logger, string node, string address, MemberId member);
+    private static partial void LogAdmitted(ILogger logger, string node, string address, MemberId member);
 
     [LoggerMessage(LogLevel.Warning,
         "Node {Node} requested to join as a manager at {Address}, but this leader cannot reach it: {Why}")]

@@ -133,7 +133,7 @@ internal sealed partial class GroupJoiner(
         catch (Exception e) when (e is GroupException or MembershipException or ProposalException)
         {
             if (e.Message != _lastError)
-                LogNotIn(e.Message);
+                LogJoinFailed(e.Message);
             _lastError = e.Message;
             return false;
         }
@@ -179,5 +179,5 @@ internal sealed partial class GroupJoiner(
     private partial void LogRemoved(MemberId member);
 
     [LoggerMessage(LogLevel.Warning, "This manager could not join the Raft group, retrying: {Why}")]
-    private partial void LogNotIn(string why);
+    private partial void LogJoinFailed(string why);
 }

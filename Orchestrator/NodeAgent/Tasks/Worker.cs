@@ -229,7 +229,7 @@ internal sealed partial class Worker(
             }
             catch (RuntimeException e)
             {
-                LogSweepFailed(e.Message);
+                LogResyncFailed(e.Message);
                 ListFailed();
                 await Task.Delay(RetryDelay, agent.Clock, ct);
             }
@@ -286,7 +286,7 @@ internal sealed partial class Worker(
     private partial void LogWatchFailed(Exception e);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "cannot list the runtime's containers: {Error}")]
-    private partial void LogSweepFailed(string error);
+    private partial void LogResyncFailed(string error);
 
     [LoggerMessage(Level = LogLevel.Information,
         Message = "removing container {Container} of task {Task}: it is not assigned to this node")]

@@ -203,7 +203,7 @@ internal sealed partial class ImageLoop(
         var reply = await _nodes.PruneAsync(
             node, request, [.. ImageCatalog.NeededImages(state), .. ImageCatalog.AwaitingDeployment(state)], ct);
         if (reply.Error.Length > 0)
-            LogNotCollected(log, node.Value, reply.Error);
+            LogPruneFailed(log, node.Value, reply.Error);
     }
 
     private static string NameOf(ImageCopy copy) => copy.Node.Description.Hostname;
@@ -212,7 +212,7 @@ internal sealed partial class ImageLoop(
     private static partial void LogNotCopied(ILogger log, string image, string node, string reason);
 
     [LoggerMessage(LogLevel.Warning, "cannot remove unneeded images on node {Node}: {Error}")]
-    private static partial void LogNotCollected(ILogger log, string node, string error);
+    private static partial void LogPruneFailed(ILogger log, string node, string error);
 
     private sealed class Attempt
     {

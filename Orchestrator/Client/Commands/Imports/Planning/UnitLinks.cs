@@ -76,7 +76,7 @@ internal static partial class UnitLinks
         let first = users.First().Storage
         where first.Kind == StorageKind.Local || users.Any(user => !user.Storage.Mount.ReadOnly)
         from link in LinkAllPairs(
-            users.Select(user => user.Unit), first.Kind == StorageKind.Local ? null : ImportRisks.SharedData,
+            users.Select(user => user.CutoverUnit), first.Kind == StorageKind.Local ? null : ImportRisks.SharedData,
             $"they share {(first.Mount.Type == "volume" ? "volume" : "the directory")} {users.Key}")
         select link;
 
