@@ -138,13 +138,10 @@ public sealed class Scheduler
     private static List<TaskGroup> GroupsOf(ServiceTask[] tasks, StateSnapshot state, Func<Range, bool> skip)
     {
         // A growing list would leave large arrays behind, which only a full collection frees.
-        var services = 0;
-        for (var at = 0; at < tasks.Length; at = EndOfRun(tasks, at, HaveSameService))
-            services++;
-        var groups = new List<TaskGroup>(services);
+        var groups = new List<TaskGroup>(Math.Min(tasks.Length, state.Services.Count));
         for (int start = 0, end; start < tasks.Length; start = end) // each service
         {
-            end = EndOfRun(tasks, start, HaveSameService);
+            end = EndOfRun(tasks, start, static (a, b) => a.ServiceId == b.ServiceId);
             if (end - start > 1)
                 Array.Sort(tasks, start, end - start, BySlot);
             for (int from = start, to; from < end; from = to) // each revision
@@ -191,8 +188,6 @@ public sealed class Scheduler
         for (var at = 0; at < positions.Length; at++)
             groups[positions[at]] = sorted[at];
     }
-
-    private static bool HaveSameService(ServiceTask a, ServiceTask b) => a.ServiceId == b.ServiceId;
 
     /// <summary>The index after the last consecutive task that matches the one at the start index.</summary>
     private static int EndOfRun(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> matches)
