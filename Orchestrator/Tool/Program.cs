@@ -8,5 +8,5 @@ if (OperatingSystem.IsWindows())
     return 1;
 }
 
-return await CliApplication.RunAsync(
-    args, executableCommands: [], checkHost: () => Task.FromResult<IReadOnlyList<FindingDto>>([]), CancellationToken.None);
+return await CliApplication.RunAsync(args, executableCommands: [],
+    checkHost: () => Task.FromResult<IReadOnlyList<FindingDto>>([]), CancellationToken.None);

@@ -11,7 +11,7 @@ public static class CliApplication
     private static readonly TimeSpan GraceAfterInterrupt = TimeSpan.FromSeconds(2);
 
     /// <summary>Runs in the real process.</summary>
-    /// <param name="executableCommands">added by the executable, such as <c>daemon</c>; not enumerated unless needed</param>
+    /// <param name="executableCommands">added by the executable, such as <c>daemon</c>; enumerated on demand</param>
     /// <returns>one of <see cref="ExitCode"/>, or the exit code of a command that the executable added</returns>
     public static async Task<int> RunAsync(
         string[] args, IEnumerable<Command> executableCommands, Func<Task<IReadOnlyList<FindingDto>>> checkHost,

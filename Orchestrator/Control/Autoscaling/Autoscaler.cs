@@ -59,7 +59,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         if (_last is not null)
             _rateLimits.Add(_last.Now, input.Current - _last.Current);
         else if (policy.Up.Window > TimeSpan.Zero)
-            _negatedLowestRecommendation.Add(input.Now, -input.Current); // a new instance waits a whole window before it scales up
+            _negatedLowestRecommendation.Add(input.Now, -input.Current); // at first, scaling up waits a whole window
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
         if (decision.To > policy.Max)

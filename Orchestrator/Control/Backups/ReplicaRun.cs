@@ -41,8 +41,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
            select new Candidate(copy, task, isPrimary),
     ];
 
-    private IEnumerable<Candidate> Eligible =>
-        Running.Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
+    private IEnumerable<Candidate> Eligible => Running
+        .Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
 
     /// <summary>A repository in a folder may be local, so restic stays on one node while the replica changes.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>

@@ -84,8 +84,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
     }
 
-    public BackupRun Place(BackupRun run) =>
-        PlaceReplicaDump(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run));
+    public BackupRun Place(BackupRun run) => PlaceReplicaDump(run)
+        ?? (run.Settings.Command.IsEmpty ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run));
 
     /// <summary>Restores a dump through one replica, which passes it on to the others.</summary>
     /// <returns>the run of the slot template; null if the request is for one volume</returns>

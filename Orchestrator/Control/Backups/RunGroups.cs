@@ -37,8 +37,8 @@ public static class RunGroups
         var names = Array.ConvertAll(runs, entry => entry.Volume);
         var siblings = new VolumeSiblings(state, ns);
         // The earlier members come from the restic repository, because a restored cluster state lacks later runs.
-        var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
-            .ToArray();
+        var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>()
+            .SelectMany(SnapshotNames.PartnersOf).ToArray();
         // If no service mounts these volumes, they have no siblings, so the unmounted earlier members count instead.
         var ofRemovedService = names.Any(IsMounted) ? [] : earlierMembers.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)

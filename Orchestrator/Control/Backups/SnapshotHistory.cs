@@ -77,7 +77,8 @@ public sealed class SnapshotHistory
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
             return false;
         var partners = SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return partners.All(partner => PartnerSnapshotOf(snapshot, partner) is not null) && DefectOf(volume, snapshot) is not null;
+        return partners.All(partner => PartnerSnapshotOf(snapshot, partner) is not null)
+            && DefectOf(volume, snapshot) is not null;
     }
 
     /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>

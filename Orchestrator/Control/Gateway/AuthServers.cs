@@ -67,8 +67,8 @@ public static class AuthServers
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> SitesOf(StateSnapshot state, ServiceId server) =>
-        ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site).Distinct()
-            .Select(id => state.Unscoped.Service(id)!);
+        ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site)
+            .Distinct().Select(id => state.Unscoped.Service(id)!);
 
     /// <summary>The ids of the site and the server of each address that resolves differently after a change.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)

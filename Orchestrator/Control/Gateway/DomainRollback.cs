@@ -22,7 +22,8 @@ internal static class DomainRollback
         var earlierSpecWithDomains = ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
         var adjusted = WithPorts(merged, earlierSpecWithDomains);
         if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(restoredRevision.ServiceId) is { } service)
-            adjusted = EarlierPaths.WithStripPrefixOf(EarlierPaths.WithRoutes(state, service, adjusted, earlierSpecWithDomains), earlierSpecWithDomains);
+            adjusted = EarlierPaths.WithStripPrefixOf(
+                EarlierPaths.WithRoutes(state, service, adjusted, earlierSpecWithDomains), earlierSpecWithDomains);
         adjusted = AccessRules.Restore(adjusted, earlierSpecWithDomains);
         // Keep as many current options as possible: each step restores more only if the result still cannot work.
         if (!ProxyOptionsWork(state, adjusted, earlierSpec))

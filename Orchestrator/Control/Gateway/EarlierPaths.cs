@@ -25,8 +25,8 @@ internal static class EarlierPaths
         // A route has the port of the newest tasks. The ports of older tasks are looked up by the route's name.
         HttpRoute WithNewPort(HttpRoute route) => route with
         {
-            Port = TargetPorts.EarlierRouteOf(route, GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec))
-                ?.Port ?? route.Port,
+            Port = TargetPorts.EarlierRouteOf(route, GatewayOptions.Domains.Of(earlier),
+                GatewayOptions.Domains.Of(spec))?.Port ?? route.Port,
         };
     }
 

@@ -206,8 +206,8 @@ public static class RouteTakeovers
         GatewayOptions.RoutesOf(spec).Select(GatewayOptions.NameOf);
 
     /// <summary>The labels that configure the proxy, except those that the service mesh still needs.</summary>
-    private static ImmutableSortedDictionary<string, string> ProxyLabelsOf(ServiceSpec spec) => StringMap.Empty.AddRange(
-        spec.Labels.Where(label => HttpOptions.Ports.IsSet(spec)
+    private static ImmutableSortedDictionary<string, string> ProxyLabelsOf(ServiceSpec spec) =>
+        StringMap.Empty.AddRange(spec.Labels.Where(label => HttpOptions.Ports.IsSet(spec)
             ? GatewayOptions.All.Any(option => option.Label == label.Key)
             : GatewayRules.DependsOnProxy(label.Key)));
 

@@ -18,7 +18,8 @@ internal sealed record Claimant(Preemptor Preemptor, QueueShare Queue, Immutable
 
     /// <summary>The nodes that would take a task if other tasks did not reserve their resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
-        (Preemptor.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at])).Where(LacksOnlyResources);
+        (Preemptor.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at]))
+            .Where(LacksOnlyResources);
 
     /// <summary>Only others' reservations keep the task off the node: queues do not compete for ports.</summary>
     public bool LacksOnlyResources(Candidate node) => (Preemptor.OnlyNode ?? node) == node

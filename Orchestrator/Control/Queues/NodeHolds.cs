@@ -92,11 +92,13 @@ internal sealed class NodeHolds
     {
         if (_inCooldown.Contains(ns) || _holders.ContainsKey(ns))
             return false;
-        return _holders.Count < Math.Max(1, _schedulingRun.Table.Count / NodesPerHold) && _schedulingRun.IsDue(claimant.Since + PendingTimeBeforeHold);
+        return _holders.Count < Math.Max(1, _schedulingRun.Table.Count / NodesPerHold)
+            && _schedulingRun.IsDue(claimant.Since + PendingTimeBeforeHold);
     }
 
-    private Candidate? HeldNodeIfUsable(Claimant claimant, Nomination hold) => _schedulingRun.Table.Find(hold.Node.Value) is { } node
-        && claimant.LacksOnlyResources(node) && UsageAfterJobs(claimant, node) is not null ? node : null;
+    private Candidate? HeldNodeIfUsable(Claimant claimant, Nomination hold) =>
+        _schedulingRun.Table.Find(hold.Node.Value) is { } node && claimant.LacksOnlyResources(node)
+        && UsageAfterJobs(claimant, node) is not null ? node : null;
 
     /// <summary>Among the nodes whose resources are taken by other tasks, the one with the least shortage.</summary>
     private Candidate? ChooseNode(Claimant claimant)

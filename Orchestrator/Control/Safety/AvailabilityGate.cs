@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Safety;
 /// <summary>
 /// Decides whether tasks may stop now, like the Kubernetes eviction API: by disruption budgets and the
 /// <see cref="StopRules"/>. Pure. Use one instance per decision: admitted stops count against later ones. Propose
-/// <see cref="Preconditions"/> in the same transaction as the stops. A sharer is a task that uses the network or volumes
-/// of another task, its owner, and stops with it. A hold locks a volume for a backup, restore or move.
+/// <see cref="Preconditions"/> in the same transaction as the stops. A sharer is a task that uses the network or
+/// volumes of another task, its owner, and stops with it. A hold locks a volume for a backup, restore or move.
 /// </summary>
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
@@ -205,7 +205,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private static bool IsSharer(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
 
     /// <summary>The tasks whose stop reduces availability. Unready ones are excluded, so that an update can repair a
-    /// service. A backup or move (<see cref="StopConcurrency.OneByOne"/>) repairs nothing, so starting tasks count.</summary>
+    /// service. A backup or move (<see cref="StopConcurrency.OneByOne"/>) is no repair: starting tasks count.</summary>
     private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
         .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null

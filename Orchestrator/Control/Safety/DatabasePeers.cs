@@ -25,8 +25,8 @@ public static class DatabasePeers
         return isPeer ? [.. peers.Where(one => one.Id != service.Id)] : [];
 
         // Services that write to one volume or path share their data, so they are not replicas of each other.
-        bool HasOwnData(Service one) =>
-            DataSourcesOf(one).Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
+        bool HasOwnData(Service one) => DataSourcesOf(one)
+            .Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
     }
 
     /// <summary>Excludes autoscaled services, and those whose disruption budget names the peers explicitly.</summary>

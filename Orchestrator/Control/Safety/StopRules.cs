@@ -32,8 +32,8 @@ internal enum StopConcurrency
 /// <param name="PrimaryLast">the primary stops after all affected standbys</param>
 /// <param name="IsFailure">the task's exit counts against restart attempts, backoff limits and updates</param>
 internal readonly record struct StopRule(
-    BudgetRule Budget = Ignored, StopConcurrency StopConcurrency = StopConcurrency.None, bool WaitsForRestore = false, bool PrimaryLast = false,
-    bool IsFailure = false)
+    BudgetRule Budget = Ignored, StopConcurrency StopConcurrency = StopConcurrency.None,
+    bool WaitsForRestore = false, bool PrimaryLast = false, bool IsFailure = false)
 {
     public bool MayWait => Budget >= AtLeastOne || StopConcurrency != StopConcurrency.None || WaitsForRestore || PrimaryLast;
 }

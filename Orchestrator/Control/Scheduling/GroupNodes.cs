@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// The per-node state of a group of identical pending tasks: the service's tasks and failures, affinities, and
-/// dependencies (tasks whose network or volumes they share). Only nodes with such state are "known" and ranked here;
+/// dependencies (tasks whose network or volumes they share). Only nodes with such state are <see cref="GroupRanked"/>;
 /// the others keep their cached rank from the <see cref="NodePool"/>. A claim, like a nominated node in Kubernetes,
 /// reserves capacity for a task that cannot be placed until other tasks have stopped.
 /// </summary>

@@ -37,8 +37,7 @@ internal static class HeldResources
         ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
         // Another slot may be about to free enough resources, or a successor already fits.
-        bool MayResolveByItself() => IsAnyStopping(plan)
-            || leaving.Any(old => IsPlaced(SuccessorOf(old)))
+        bool MayResolveByItself() => IsAnyStopping(plan) || leaving.Any(old => IsPlaced(SuccessorOf(old)))
             || Placeable(plan, BlockedSuccessors(), stopped: []).Count > 0;
     }
 

@@ -66,8 +66,8 @@ internal static class Replacement
         var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
             .ToLookup(task => task.SlotKey);
         foreach (var slot in slots)
-            plan.Create(
-                slot, template, stopping[slot].FirstOrDefault() is { } former ? RecordWithoutFailure(former, plan.Now) : null);
+            plan.Create(slot, template,
+                stopping[slot].FirstOrDefault() is { } former ? RecordWithoutFailure(former, plan.Now) : null);
     }
 
     /// <summary>The record for a replacement without a failure: adds no delay and keeps the failure history.</summary>

@@ -11,8 +11,8 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public static class UpdateGate
 {
-    public static bool IsBlocked(StateSnapshot state, Service service) =>
-        AwaitedJobs(state, service).Any() || DescribeAwaitedOneShot(state, service) is not null || AwaitsPruning(service);
+    public static bool IsBlocked(StateSnapshot state, Service service) => AwaitedJobs(state, service).Any()
+        || DescribeAwaitedOneShot(state, service) is not null || AwaitsPruning(service);
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)

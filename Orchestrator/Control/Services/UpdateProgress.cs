@@ -275,8 +275,8 @@ internal sealed class UpdateProgress
     private bool HasMetMinRunTime => _hasMetMinRunTime ??= _status is not { State: UpdateState.Updating }
         || Monitor < MinRunTime || _plan.Active.Any(HasServedMinRunTime);
 
-    private bool HasServedMinRunTime(ServiceTask task) =>
-        IsCreatedInUpdate(task) && HasNewTemplate(task) && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
+    private bool HasServedMinRunTime(ServiceTask task) => IsCreatedInUpdate(task) && HasNewTemplate(task)
+        && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
 
     private bool IsFailedUpdateTask(ServiceTask task) =>
         HasNewTemplate(task) && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));

@@ -16,7 +16,8 @@ public static class DeployedImages
     {
         var rollbackTarget = history.FirstOrDefault(item => item.Number == current.RollbackTo);
         var redeployed = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
-        var baselineByName = (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
+        var baselineByName =
+            (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.

@@ -129,7 +129,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
             && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
-        StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05 // 0.4 has no such record
+        StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05 // not in 0.4
             ? revision
             : DeploymentLifecycle.WithDeployment(
                 revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
@@ -189,7 +189,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     {
         recorded ??= new() { Stack = stack };
         var current = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
-        var ignored = recorded.Services.Where(IsExpiredOrRolledBack).Select(rev => rev.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var ignored = recorded.Services.Where(IsExpiredOrRolledBack).Select(rev => rev.Spec.Name)
+            .ToHashSet(StringComparer.Ordinal);
         return !HaveSameObjects(WithoutIgnored(recorded), WithoutIgnored(current));
 
         StackRevision WithoutIgnored(StackRevision revision) =>

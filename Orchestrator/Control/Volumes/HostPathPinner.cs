@@ -48,7 +48,8 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         {
             var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
-            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => EligibleNodesOriginFirst([one]).Count))
+            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty)
+                .ThenBy(one => EligibleNodesOriginFirst([one]).Count))
                 ChoosePin(service, group);
         }
         return PlacementRecords.Changes(state, _records.Values, now);

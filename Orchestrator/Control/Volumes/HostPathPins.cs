@@ -92,7 +92,8 @@ public static class HostPathPins
         if (!isPathMissing)
             return;
         if (pin.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
-            MovePins(WithRecordsSharingData([record], RecordsIn(state, spec.Namespace).Select(WithPendingChange)), id, next, changed);
+            MovePins(WithRecordsSharingData([record], RecordsIn(state, spec.Namespace).Select(WithPendingChange)),
+                id, next, changed);
 
         PlacementRecord WithPendingChange(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
     }

@@ -21,7 +21,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         var isOnSeveralNodes = matching.DistinctBy(record => record.Pin!.NodeId).Count() > 1;
         if (isOnSeveralNodes && matching.Exists(IsLost))
             matching = matching.FindAll(IsLost);
-        var records = HostPathPins.WithRecordsSharingData(matching, all); // services that share writable paths move together
+        var records = HostPathPins.WithRecordsSharingData(matching, all); // sharers of writable paths move together
         foreach (var service in records.Select(record => state.ServiceNamed(record.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
         return records.ConvertAll(record => record with { Pin = record.Pin!.ConfirmedOn(node) });

@@ -71,7 +71,7 @@ public static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // Run: 0 excludes jobs
+    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // excludes jobs
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
     /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>

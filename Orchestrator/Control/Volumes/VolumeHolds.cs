@@ -56,8 +56,8 @@ public static class VolumeHolds
 
     /// <summary>Holds the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
-    internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
-        StopCause cause, DateTimeOffset now)
+    internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
+        VolumeHold hold, StopCause cause, DateTimeOffset now)
     {
         var gate = new AvailabilityGate(state, now);
         ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];

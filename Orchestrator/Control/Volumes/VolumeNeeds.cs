@@ -114,7 +114,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
                 && task.Desired <= TaskState.Complete));
     }
 
-    /// <summary>Like <see cref="ServicesByVolume"/>, for names that depend on the node. The state has no rows for them.</summary>
+    /// <summary>Like <see cref="ServicesByVolume"/>, for node-dependent names, which have no state rows.</summary>
     private ILookup<string, Service> ServicesByVolumeOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
         from use in specs
         from mount in SpecReferences.VolumesOf(use.Spec)

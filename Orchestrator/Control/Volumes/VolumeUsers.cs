@@ -16,7 +16,8 @@ public sealed class VolumeUsers(StateSnapshot state)
 
     /// <summary>The tasks that mount the volume on its node, and the unscheduled ones that will.</summary>
     public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
-        ? TasksByVolumeAndNode[(volume.Name, volume.NodeId)].Concat(TasksByVolumeAndNode[(volume.Name, null)].Where(task => WillUse(task, volume)))
+        ? TasksByVolumeAndNode[(volume.Name, volume.NodeId)]
+            .Concat(TasksByVolumeAndNode[(volume.Name, null)].Where(task => WillUse(task, volume)))
         : [];
 
     /// <summary>The node's volume list, if not truncated, lacks a volume that it had or shows a replacement.</summary>

@@ -110,7 +110,8 @@ public sealed class RegistryClient(
         return found;
     }
 
-    private async Task<T> WithTimeoutAndErrorsAsync<T>(string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
+    private async Task<T> WithTimeoutAndErrorsAsync<T>(
+        string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(TotalTimeout, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);

@@ -69,8 +69,8 @@ public static class ActivationOptions
         return null;
     }
 
-    private static string? RequireMinZero(ServiceOption option, ServiceSpec spec) => AutoscaleOptions.Of(spec) is { Min: 0 }
-        ? null
-        : $"{option.Flag} (label {option.Label}) requires --autoscale with min=0: set it, or remove the option "
-            + $"(--label-rm {option.Label})";
+    private static string? RequireMinZero(ServiceOption option, ServiceSpec spec) =>
+        AutoscaleOptions.Of(spec) is { Min: 0 } ? null
+            : $"{option.Flag} (label {option.Label}) requires --autoscale with min=0: set it, or remove the option "
+                + $"(--label-rm {option.Label})";
 }

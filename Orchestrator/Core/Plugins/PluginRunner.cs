@@ -274,7 +274,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private static partial void LogInternalError(ILogger logger, string plugin, Exception exception);
 
     /// <param name="Socket">the name of the socket's file</param>
-    /// <param name="PreviousStopped">the stop of the previous runner, so that two processes of a plugin never overlap</param>
+    /// <param name="PreviousStopped">the previous runner's stop, so that a plugin's processes never overlap</param>
     internal sealed record Launch(string Socket, Task PreviousStopped);
 
     /// <param name="Session">null unless the plugin is running</param>

@@ -54,8 +54,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             raft,
             new RaftContext(store, context.Logging.For("Consensus.RaftNode"), context.Time)
             {
-                Transport = Transport, Ids = context.Ids, InitialMember = options.IfNew, Format = Transaction.CurrentFormat,
-                Seal = context.Seal,
+                Transport = Transport, Ids = context.Ids, InitialMember = options.IfNew,
+                Format = Transaction.CurrentFormat, Seal = context.Seal,
             });
         Keys = new KeyReconciler(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));

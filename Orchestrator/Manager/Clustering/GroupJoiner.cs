@@ -72,9 +72,9 @@ internal sealed partial class GroupJoiner(
         status => IsJoinedOrRemoved(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct);
 
     /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
-    private async Task<bool> RegainsLeaderAsync(CancellationToken ct) =>
-        IsListedAtOwnAddress(node.Status)
-        && await WaitAsync(status => IsJoinedOrRemoved(status) || !IsListedAtOwnAddress(status), NoLeaderTimeout, ct) == WaitResult.Met
+    private async Task<bool> RegainsLeaderAsync(CancellationToken ct) => IsListedAtOwnAddress(node.Status)
+        && await WaitAsync(status => IsJoinedOrRemoved(status) || !IsListedAtOwnAddress(status), NoLeaderTimeout, ct)
+            == WaitResult.Met
         && IsJoined(node.Status);
 
     /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>

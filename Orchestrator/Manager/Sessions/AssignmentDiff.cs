@@ -15,7 +15,7 @@ namespace Orchestrator.Manager.Sessions;
 /// its desired state, its suspension (a stop for a volume operation), the predecessor that it awaits and the detection
 /// of its listening ports can differ. The stop grace period is sent with them.
 /// </summary>
-/// <param name="DelayedStops">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
+/// <param name="DelayedStops">tasks whose stop is delayed: sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> DelayedStops)
 {
     public static AssignmentView Empty { get; } = new(TaskMap.Empty, []);
@@ -56,12 +56,12 @@ internal sealed record AssignmentDelta(
 internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
-    /// <param name="isStopDelayed">whether the task's stop is delayed, as while other nodes may still route to it</param>
-    /// <param name="lacksNamespaces">the agent supports neither namespaces nor the whole security context. Like the other
-    /// two flags, it is true for version 0.2 or earlier</param>
+    /// <param name="isStopDelayed">whether the task's stop is delayed, as while other nodes may route to it</param>
+    /// <param name="lacksNamespaces">the agent supports neither namespaces nor the whole security context. Like the
+    /// other two flags, it is true for version 0.2 or earlier</param>
     public static AssignmentDelta Between(
-        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isStopDelayed, bool lacksNamespaces = false,
-        bool lacksPods = false, bool lacksDrivers = false)
+        AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isStopDelayed,
+        bool lacksNamespaces = false, bool lacksPods = false, bool lacksDrivers = false)
     {
         var (tasks, delayedStops) = (state.TasksOn(node), view.DelayedStops);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());

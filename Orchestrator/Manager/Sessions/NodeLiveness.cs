@@ -54,7 +54,7 @@ internal static class NodeLiveness
     public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
-        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace; // as on a busy host
+        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace; // e.g. if busy
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
         var isSlow = heartbeats.LastSeen.TryGetValue(heartbeats.LocalNodeId, out var own)
             && own.At + timeout <= now && now < own.At + Grace;

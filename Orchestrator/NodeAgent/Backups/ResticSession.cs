@@ -20,7 +20,7 @@ internal sealed class ResticSession(
 
     public void Cancel() => _cancellation.CancelSoon();
 
-    /// <param name="previousSession">completes when the previous session of the same backup or restore has ended</param>
+    /// <param name="previousSession">completes when the previous session of the same backup or restore ends</param>
     public async Task RunAsync(Task previousSession, string home, string? searchPath, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, _cancellation.Token);

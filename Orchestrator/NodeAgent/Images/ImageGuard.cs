@@ -27,7 +27,7 @@ internal sealed partial class ImageGuard(
     {
         if (storage.Images is not { } images)
             return;
-        var mayHoldProtection = false; // protection may remain after the last pushed image is gone, and must be released
+        var mayHoldProtection = false; // protection may remain after the last pushed image goes, and must be released
         while (true)
         {
             if (images.Pushed.IsEmpty && !mayHoldProtection)

@@ -9,7 +9,7 @@ public interface INodeNetwork
     /// <summary>The number of the last <see cref="NetworkSet"/> (update) applied with all earlier ones.</summary>
     ulong Applied { get; }
 
-    /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or <see cref="TakeActivationRequests"/>.</summary>
+    /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or activation request.</summary>
     Action Changed { get; set; }
 
     /// <returns>the services that proxies have asked to scale up from zero since the last call</returns>

@@ -39,7 +39,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         var outdated = present.ExceptBy(entries.Select(VersionOf), VersionOf).ToList();
         if (!outdated.TrueForAll(entry => entry.Kind == BundleKind.Folder || writer.IsUntouched(entry)))
             return false;
-        var removed = outdated.ExceptBy(entries.Select(KindAndPathOf), KindAndPathOf).Reverse().ToList(); // files before their folder
+        var removed = outdated.ExceptBy(entries.Select(KindAndPathOf), KindAndPathOf).Reverse().ToList(); // files first
         if (removed.Exists(entry => Mounted.Contains(entry.Name)))
             return false;
         WriteManifest(writer, Incomplete, present.Concat(entries));

@@ -37,8 +37,8 @@ internal sealed class TaskFileStore(string root)
     private TaskTokenSet _tokens = new();
 
     /// <summary>Why tasks lack the values of secrets with a driver.</summary>
-    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)> _pluginFailures =
-        new();
+    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)>
+        _pluginFailures = new();
 
     public bool IsAvailable => root.Length > 0;
 

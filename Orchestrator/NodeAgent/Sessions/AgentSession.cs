@@ -158,7 +158,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
         context.Managers.Update(settings);
         context.SettingsChanged();
-        if (settings.HeartbeatPeriod < pingInterval) // the connection's ping interval is fixed, so reconnect with a shorter one
+        if (settings.HeartbeatPeriod < pingInterval) // only a new connection can have a shorter ping interval
             throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
         _sendSignal.Set();
     }

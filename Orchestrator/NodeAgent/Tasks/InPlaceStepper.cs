@@ -139,7 +139,8 @@ internal static class InPlaceStepper
             return null; // the pause container owns the pod's network
         if (ordinaryStep is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
-        if (seen.Container is not { State: ContainerState.Exited } exited || ordinaryStep is not Step.Report { Status: var finalStatus })
+        if (seen.Container is not { State: ContainerState.Exited } exited
+            || ordinaryStep is not Step.Report { Status: var finalStatus })
             return null;
         if (finalStatus.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;

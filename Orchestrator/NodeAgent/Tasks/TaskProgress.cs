@@ -152,8 +152,8 @@ public static class TaskProgress
         var blocksStart = call is Step.Prepare or Step.Start or StartPodContainer { IsRestart: false } or RestartTask;
         if (blocksStart && !task.Dropped && task.Status.Error != error.Message)
             task = task with { Status = task.Status.WithError(error.Message) };
-        var mayHaveChangedContainer =
-            call is Step.Start or Step.Stop or Step.Prepare or StartPodContainer or StopSidecar or SuspendTask or RestartTask;
+        var mayHaveChangedContainer = call is Step.Start or Step.Stop or Step.Prepare or StartPodContainer
+            or StopSidecar or SuspendTask or RestartTask;
         return new TaskAndContainer(task, mayHaveChangedContainer ? InspectResult.Unknown : view.Seen);
     }
 }

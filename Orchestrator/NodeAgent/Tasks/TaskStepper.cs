@@ -134,7 +134,8 @@ public static class TaskStepper
         && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
             || (now >= since && now < since + MaxDrain(task)));
 
-    private static TimeSpan MaxDrain(TaskRecord task) => task.StopGracePeriod > UnreadTimeout ? task.StopGracePeriod : UnreadTimeout;
+    private static TimeSpan MaxDrain(TaskRecord task) =>
+        task.StopGracePeriod > UnreadTimeout ? task.StopGracePeriod : UnreadTimeout;
 
     private static Step Advance(TaskRecord task, InspectResult seen, DateTimeOffset now) => task.Status.State switch
     {

@@ -17,7 +17,8 @@ internal static class ObjectImport
     {
         var sources = new SecretSources(import);
         var secretData = sources.ReadFiles(state.Old);
-        var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
+        var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!))
+            .ToLookup(sources.CanRead);
         await import.Old.RemoveReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
         import.RequireAccepted(
             [

@@ -44,11 +44,10 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         }, ct);
     }
 
-    private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
-        step.Old,
-        spec => (step.Record with { Phase = CutoverPhase.Returning })
-            .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode),
-        ct);
+    private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) =>
+        import.Old.ChangeClaimedAsync(step.Old,
+            spec => (step.Record with { Phase = CutoverPhase.Returning })
+                .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode), ct);
 
     /// <summary>Starts a service whose replicas (slots) have their own data. Swarm's constraints cannot name a slot, so
     /// the service grows by one replica at a time, while the other nodes with its data are paused.</summary>

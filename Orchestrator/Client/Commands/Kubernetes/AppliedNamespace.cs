@@ -99,8 +99,7 @@ internal sealed class AppliedNamespace
     {
         foreach (var volume in applied.Where(obj => namespaces.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
             if (namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Step.Name).ToList() is [_, _, ..] users)
-                throw new CliException(
-                    ExitCode.Conflict,
+                throw new CliException(ExitCode.Conflict,
                     $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
                     + "nothing was sent", $"at {volume.Location}",
                     "Give the volume a claimRef with the namespace and name of one claim, and remove its name from "

@@ -28,7 +28,7 @@ internal sealed class HelmRelease
     private readonly bool _isInstalling;
     private readonly bool _repeatsRelease;
 
-    /// <param name="firstAttempt">an earlier plan for which <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
+    /// <param name="firstAttempt">an earlier plan whose <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
     {
         (_namespace, _forcesUpgrade) = (ns, firstAttempt is not null);
@@ -61,8 +61,7 @@ internal sealed class HelmRelease
     private static bool HasChangesOutsideDigest(StackSteps steps) =>
         steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
         || steps.Names.Any(step => step is { Before: not null, IsChange: true })
-        || steps.Services.Any(HasNewImage)
-        || UsesOldVersions(steps);
+        || steps.Services.Any(HasNewImage) || UsesOldVersions(steps);
 
     /// <summary>A deployment was interrupted between a rotation and the update of its services.</summary>
     private static bool UsesOldVersions(StackSteps steps)

@@ -42,7 +42,8 @@ internal sealed class MachineFirewalls(
         return new([.. AddressesOf(nodes.Where(node => node != self)), .. added.SelectMany(AddressesOf)], dataPort)
         {
             ClusterPort = isManager ? port : null,
-            UnencryptedPeers = [.. added.Where(other => WillHaveWireGuard(machine) && !WillHaveWireGuard(other)).SelectMany(AddressesOf)],
+            UnencryptedPeers = [.. added.Where(other => WillHaveWireGuard(machine) && !WillHaveWireGuard(other))
+                .SelectMany(AddressesOf)],
         };
     }
 

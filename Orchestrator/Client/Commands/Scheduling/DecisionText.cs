@@ -26,7 +26,7 @@ internal static class DecisionText
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
         { Fitting: 0 } => $"none of {decision.Nodes} nodes fits",
-        { Alike: > 1 } => $"would go to any of {decision.Alike} nodes with equal probability", // tied for the best score
+        { Alike: > 1 } => $"would go to any of {decision.Alike} nodes with equal probability", // tied for best score
         _ => $"would go to {decision.Best[0].Name}",
     };
 

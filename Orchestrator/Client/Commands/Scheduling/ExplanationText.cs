@@ -16,8 +16,8 @@ internal static class ExplanationText
     {
         var unprintedCauses = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
         foreach (var task in service.Failing ?? [])
-            WriteFailing(
-                run, task, service.Name, unprintedCauses.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
+            WriteFailing(run, task, service.Name,
+                unprintedCauses.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
         if (service.FailingTasks > service.Failing?.Count)
             run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         foreach (var task in service.Unready ?? [])

@@ -68,7 +68,8 @@ internal static class StackRemove
             await WaitForTasksAsync(run, stack, ct);
     }
 
-    private static async Task<IReadOnlyList<StackItem>> ListInRemovalOrderAsync(Invocation run, string stack, CancellationToken ct)
+    private static async Task<IReadOnlyList<StackItem>> ListInRemovalOrderAsync(
+        Invocation run, string stack, CancellationToken ct)
     {
         var filter = StackNames.FilterJson(stack);
         var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);

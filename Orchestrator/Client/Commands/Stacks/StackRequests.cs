@@ -244,7 +244,8 @@ internal sealed class StackRequests
     private IEnumerable<StackRequest> Prerequisites(ServiceStep step) =>
     [
         .. EarlierRequests("create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
-        .. EarlierRequests("create secret", step.Wanted.SecretNames()), .. EarlierRequests("create config", step.Wanted.ConfigNames()),
+        .. EarlierRequests("create secret", step.Wanted.SecretNames()),
+        .. EarlierRequests("create config", step.Wanted.ConfigNames()),
         // A service is sent after the jobs that it waits for, or their previous runs would count as the new ones.
         .. EarlierRequests("create service", step.AwaitedJobs), .. EarlierRequests("update service", step.AwaitedJobs),
     ];

@@ -104,7 +104,8 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
         // The protected application is no auth server: it may respond with 200 to every path, approving every request.
         var authRoute = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
-        if (authRoute is null || authRoute.Name == route.Host || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))
+        if (authRoute is null || authRoute.Name == route.Host
+            || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))
             return null;
         if (authRoute.StripsPrefix)
             target = $"/{target[authRoute.Path.Length..].TrimStart('/')}";

@@ -83,8 +83,9 @@ internal sealed class ProjectReader(
     {
         foreach (var section in included.Entries)
             if (section.Value is YamlMap includedSection && !Interpolation.IsIgnored(section.Key))
-                model = model.With(section.Key,
-                    model.Find(section.Key) is YamlMap localSection ? FileMerge.Merge(includedSection, localSection, section.Key) : includedSection);
+                model = model.With(section.Key, model.Find(section.Key) is YamlMap localSection
+                    ? FileMerge.Merge(includedSection, localSection, section.Key)
+                    : includedSection);
         return model;
     }
 

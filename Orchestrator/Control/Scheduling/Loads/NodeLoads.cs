@@ -21,7 +21,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
     private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
-    private (double Cpu, double Memory, long Network)? _medianBackground; // median usage outside tasks; null if outdated
+    private (double Cpu, double Memory, long Network)? _medianBackground; // median usage outside tasks; null if stale
     private LoadVector _minCapacity;
 
     /// <summary>The loads are current, and each further placement of this run must be added.</summary>

@@ -105,9 +105,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
             || leaving.Task.Eviction?.Preemptor is not null);
 
-    private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) => _occupants.Of(candidate.Node)
-        .Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
-        .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
+    private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) =>
+        _occupants.Of(candidate.Node).Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
+            .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
 
     /// <summary>The victims on one node, if possible within the disruption budgets; null if none make room.</summary>
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)

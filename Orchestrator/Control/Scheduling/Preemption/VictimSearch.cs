@@ -30,8 +30,8 @@ internal static class VictimSearch
     }
 
     /// <summary>The first sufficient set of this size, in list order.</summary>
-    private static List<Occupant>? FirstSufficientSet(IReadOnlyList<Occupant> occupants, int from, int count, NodeUsage usage,
-        Func<NodeUsage, bool> fits, ref int tries)
+    private static List<Occupant>? FirstSufficientSet(IReadOnlyList<Occupant> occupants, int from, int count,
+        NodeUsage usage, Func<NodeUsage, bool> fits, ref int tries)
     {
         for (var at = from; at + count <= occupants.Count; at++)
         {

@@ -23,7 +23,7 @@ internal static class MoveReason
         Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
-        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations) // the service keeps failing there, or breaks more soft rules
+        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations) // it fails there, or breaks more soft rules
             return null;
         var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
         if (softGain != 0)

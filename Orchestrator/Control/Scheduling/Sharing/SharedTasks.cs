@@ -32,7 +32,7 @@ public static class SharedTasks
         int MaxSharers(Service source)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
-            var sharers = Math.Max(replicas, (ulong)existingSharers.Length + 1); // the explain command simulates an extra task
+            var sharers = Math.Max(replicas, (ulong)existingSharers.Length + 1); // explain simulates an extra task
             return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }

@@ -85,8 +85,8 @@ internal sealed class DeploymentCommit
         {
             var write = writes[index];
             var removed = deferring.Contains(write.Namespace) ? write.RemovedFrom(Scratch.State) : null;
-            var mustPrecede = removed is Service service
-                && Pruning.MustRemoveAtOnce(Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
+            var mustPrecede = removed is Service service && Pruning.MustRemoveAtOnce(
+                Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
             if (removed is not null && !mustPrecede)
             {
                 Deferred.Add(index);

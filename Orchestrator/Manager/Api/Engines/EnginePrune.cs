@@ -93,7 +93,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
             .Where(image => !onlyDangling || UsedImageIndex.TagsOf(image).Length == 0).ToArray();
         var usedByCluster = await _guard.KeptImagesAsync(_ct);
-        await _guard.UnpinAsync(usedByCluster, selected, _ct); // removes placeholder containers that protect unneeded images
+        await _guard.UnpinAsync(usedByCluster, selected, _ct); // removes the placeholder containers of unneeded images
         if (selected.All(image => usedByCluster.UseOf(image) is null))
             return null;
         var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()

@@ -20,7 +20,8 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
     public bool IsOnManager => Engine.Node?.Spec.Role == NodeRole.Manager;
 
     /// <summary>When the image was built or last tagged.</summary>
-    public long BuiltOrTaggedTicks => Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
+    public long BuiltOrTaggedTicks =>
+        Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
 
     private bool UsesContainerd => Image.Field("GraphDriver").Field("Data").Members().Length == 0;
 

@@ -24,8 +24,8 @@ internal static class DomainDiagnosis
         var routes = RoutesOf(state, withDomains, manager.Time.GetUtcNow());
         Finding[] findings =
         [
-            .. OfGatewayNodes(new GatewayHealth(state), routes).Concat(OfLabels(state, withDomains)).Concat(OfBackends(routes))
-                .Concat(OfAuthentication(state, routes))
+            .. OfGatewayNodes(new GatewayHealth(state), routes).Concat(OfLabels(state, withDomains))
+                .Concat(OfBackends(routes)).Concat(OfAuthentication(state, routes))
                 .Concat(routes.DistinctBy(route => route.Route.Host).Select(OfCertificate).OfType<Finding>())
                 .Concat((await OfHostNamesAsync(manager, state, routes, ct)).Select(pair => pair.Finding))
                 .OrderByDescending(finding => finding.Severity),

@@ -13,7 +13,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
-/// <remarks>A request with a <see cref="PassthroughEngine"/> is forwarded to it, unless it names a cluster network.</remarks>
+/// <remarks>A request with a <see cref="PassthroughEngine"/> goes to it, unless it names a cluster network.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)

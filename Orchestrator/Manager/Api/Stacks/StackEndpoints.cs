@@ -26,10 +26,12 @@ internal sealed class StackEndpoints(ApiContext context)
         routes.MapGet($"{Path}/images", ListImagesAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Path}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
         routes.MapPost($"{Path}/begin", http => BeginOrFinishRevisionAsync(http, begins: true)).Requires(Verb.Update, "service");
-        routes.MapPost($"{Path}/finish", http => BeginOrFinishRevisionAsync(http, begins: false)).Requires(Verb.Update, "service");
+        routes.MapPost($"{Path}/finish", http => BeginOrFinishRevisionAsync(http, begins: false))
+            .Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/plan-rollback", PlanAsync).OnlyReads().Requires(Verb.Rollback, "service");
         routes.MapPost($"{Path}/restore", RestoreObjectAsync).Requires(Verb.Rollback, "service");
-        routes.MapGet("/swarmnet/v1/services/{id}/ignored-host-access", ShowIgnoredHostAccessAsync).Requires(Verb.Read, "service");
+        routes.MapGet("/swarmnet/v1/services/{id}/ignored-host-access", ShowIgnoredHostAccessAsync)
+            .Requires(Verb.Read, "service");
     }
 
     private Task ListAsync(HttpContext http)

@@ -55,8 +55,8 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         foreach (var cert in plan.RenewalChecks)
             Start(cert, MaxJobsForChecks, token => work.CheckRenewalAsync(cert, token));
         // A host that the CA could not reach is rechecked at growing intervals: a tenth of the time since the failure.
-        _rechecks = plan.Unreachable.ToDictionary(
-            cert => cert.Host, cert => _rechecks.GetValueOrDefault(cert.Host, now + MinRecheck), StringComparer.Ordinal);
+        _rechecks = plan.Unreachable.ToDictionary(cert => cert.Host,
+            cert => _rechecks.GetValueOrDefault(cert.Host, now + MinRecheck), StringComparer.Ordinal);
         foreach (var cert in plan.Unreachable.Where(cert => _rechecks[cert.Host] <= now))
             if (Start(cert, MaxJobsForChecks, token => work.RecheckAsync(cert, token)))
                 _rechecks[cert.Host] = now.AddTicks(

@@ -26,7 +26,7 @@ internal sealed record GatewayRoutes
     /// <summary>Index of the services that use an input (a host or secret): <c>"host a.test ID"</c> to ID.</summary>
     private SortedMap<string> ServicesByInput { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>The service's key prefixes in <see cref="ServicesByInput"/>: any domain, each host, each secret.</summary>
+    /// <summary>Its key prefixes in <see cref="ServicesByInput"/>: any domain, each host, each secret.</summary>
     public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [

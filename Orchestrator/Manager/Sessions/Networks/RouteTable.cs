@@ -128,11 +128,8 @@ internal sealed record RouteTable
         var joined = NetworksByNode.ToBuilder();
         foreach (var node in nodes)
         {
-            var networks = state.TasksOn(new(node)).Values
-                .Where(task => task.Status.State.HoldsResources())
-                .SelectMany(task => NetworksOf(state, task))
-                .Distinct()
-                .ToImmutableArray();
+            var networks = state.TasksOn(new(node)).Values.Where(task => task.Status.State.HoldsResources())
+                .SelectMany(task => NetworksOf(state, task)).Distinct().ToImmutableArray();
             if (networks.IsEmpty)
                 joined.Remove(node);
             else
@@ -144,8 +141,7 @@ internal sealed record RouteTable
     /// <summary>The cluster's networks that the task is on, also those on which it has no address yet.</summary>
     private static IEnumerable<NetworkId> NetworksOf(StateSnapshot state, ServiceTask task) =>
         state.SpecOf(task).Template.Networks
-            .Where(joined => !NodeNetworks.Has(joined.Network))
-            .Select(joined => new NetworkId(joined.Network))
+            .Where(joined => !NodeNetworks.Has(joined.Network)).Select(joined => new NetworkId(joined.Network))
             .Concat(task.Addresses.Select(address => address.Network));
 
     private static RoutedNode? ToRouted(Node? node) => node is null or { Number: 0 } ? null : new RoutedNode

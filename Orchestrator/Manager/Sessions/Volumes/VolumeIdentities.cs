@@ -67,7 +67,8 @@ internal static class VolumeIdentities
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = CopiesOf(state, copy.Name)
-            .Where(storedCopy => storedCopy is { IsActive: true, Hold: not { IsLoading: true } } && storedCopy.Generation > copy.Generation)
+            .Where(storedCopy => storedCopy is { IsActive: true, Hold: not { IsLoading: true } }
+                && storedCopy.Generation > copy.Generation)
             .MinBy(storedCopy => storedCopy.Generation);
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
     }

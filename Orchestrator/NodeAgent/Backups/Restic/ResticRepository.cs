@@ -132,9 +132,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
-            await RunAsync(
-                ["forget", "--cleanup-cache", "--prune", "--group-by=host", .. HostAndTagFlags(request.Host, request.Tags),
-                    .. rules], ct);
+            await RunAsync(["forget", "--cleanup-cache", "--prune", "--group-by=host",
+                .. HostAndTagFlags(request.Host, request.Tags), .. rules], ct);
         return new ResticResult();
     }
 

@@ -55,7 +55,8 @@ internal sealed class ContainerResolvers(
     {
         _endpointsAwaitingNamespace[endpoint] = true;
         var start = time.GetTimestamp();
-        while (_endpointsAwaitingNamespace.ContainsKey(endpoint) && !Exists(netnsPath) && time.GetElapsedTime(start) < NamespaceTimeout)
+        while (_endpointsAwaitingNamespace.ContainsKey(endpoint) && !Exists(netnsPath)
+            && time.GetElapsedTime(start) < NamespaceTimeout)
             await Task.Delay(poll, time, CancellationToken.None);
         if (_endpointsAwaitingNamespace.TryRemove(endpoint, out _))
             await programs.RunAsync(netnsPath, ResolverRedirect.Command, rules, CancellationToken.None);

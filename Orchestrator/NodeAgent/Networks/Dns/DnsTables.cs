@@ -114,8 +114,7 @@ internal static class DnsTables
         var tasks = candidates
             .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
             .Where(pair => pair.Address is not null)
-            .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!))
-            .ToArray();
+            .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!)).ToArray();
         AddTaskNames(names, network, tasks);
         var unreadyIps = AddServiceNames(names, network, services, tasks);
         // After the services: a host name must not hide a service's name, which would bypass its load balancer.
@@ -188,8 +187,8 @@ internal static class DnsTables
         foreach (var host in hosts)
         {
             var best = host.Min(pair => Rank(pair.Task));
-            names.TryAdd(
-                host.Key, ToDnsAddresses(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
+            names.TryAdd(host.Key,
+                ToDnsAddresses(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddre
 }
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
-/// <param name="RouterIpByHostIp">router addresses by bound host address, which the router cannot see after DNAT</param>
+/// <param name="RouterIpByHostIp">router addresses by bound host address, which DNAT hides from the router</param>
 /// <param name="Unmapped">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
@@ -47,10 +47,10 @@ internal sealed record LocalPortPlan(
     {
         var wanted = tasks.SelectMany(task => task.Ports, (task, port) => (Task: task, Port: port))
             .Where(pair => pair.Port is { Mode: PublishMode.Host, Published: > 0 })
-            .DistinctBy(pair => KeyOf(pair.Port))
-            .ToArray();
+            .DistinctBy(pair => KeyOf(pair.Port)).ToArray();
         var routerIpByHostIp = AssignRouterIps([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
-        var byHasRouterIp = wanted.ToLookup(pair => AddressOf(pair.Port) is not { } address || routerIpByHostIp.ContainsKey(address));
+        var byHasRouterIp = wanted
+            .ToLookup(pair => AddressOf(pair.Port) is not { } address || routerIpByHostIp.ContainsKey(address));
         return new LocalPortPlan(
             [.. byHasRouterIp[true].Select(pair => Create(pair.Task, pair.Port, routerIpByHostIp))], routerIpByHostIp,
             [.. byHasRouterIp[false].Select(pair => KeyOf(pair.Port))]);

@@ -26,7 +26,7 @@ internal static class NameChain
         {
             var unmeshed = Array.FindAll(tasks, task => !meshServicesByPort[port].Contains(task.Service.Id));
             var meshedCount = tasks.Length - unmeshed.Length;
-            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even without any task
+            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even if none
             if (usesProxy)
                 rules.Append(MatchFraction(port, meshedCount)).Append(ProxyRules.MeshRules(port.Port, ip, mesh.HasSocketMatch));
 

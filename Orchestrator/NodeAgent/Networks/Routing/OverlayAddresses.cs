@@ -42,7 +42,7 @@ internal static class OverlayAddresses
     /// <summary>The source MAC when a node's tasks call published ports. Version 0.2 does not recognize it.</summary>
     internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The prefix length of <see cref="NextHop4"/>, which is a router's address on the VXLAN network.</summary>
+    /// <summary>The prefix length of <see cref="NextHop4"/>, a router's address on the VXLAN network.</summary>
     internal const int NextHopPrefix = 18;
 
     internal static string NextHop4(int node) => $"169.254.{node >> 8}.{node & 255}";

@@ -39,7 +39,7 @@ internal sealed partial class ContainerCreator(
             body.Image = PushedReference.InEngine(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         await PrepareImageAsync(task, body, ct);
-        var sharedContainers = await _shared.FindAsync(task.Shared, ct); // containers whose network or volumes the task shares
+        var sharedContainers = await _shared.FindAsync(task.Shared, ct); // the task shares their network or volumes
         ContainerMapper.AddShared(body.HostConfig!, sharedContainers);
         Dictionary<string, EndpointSettings> toConnect = [];
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
@@ -86,8 +86,8 @@ internal sealed partial class ContainerCreator(
     }
 
     /// <summary>Engines report a just-removed shared container with various errors, so it is looked up again.</summary>
-    private async Task<string> CreateWithSharedAsync(
-        RuntimeTask task, CreateContainerParameters body, IReadOnlyList<SharedContainer> sharedContainers, CancellationToken ct)
+    private async Task<string> CreateWithSharedAsync(RuntimeTask task, CreateContainerParameters body,
+        IReadOnlyList<SharedContainer> sharedContainers, CancellationToken ct)
     {
         try
         {

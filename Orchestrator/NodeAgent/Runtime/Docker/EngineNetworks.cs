@@ -146,7 +146,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private async Task<Dictionary<NetworkId, NetworkResponse>> ListAsync(CancellationToken ct)
     {
         var query = new NetworksListParameters { Filters = Filters.Of(("label", [Filters.Label(cluster)])) };
-        return IndexClusterNetworks(await client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
+        return IndexClusterNetworks(
+            await client.RequestAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
     }
 
     private Task<IList<NetworkResponse>> ListAllAsync(CancellationToken ct) =>

@@ -133,7 +133,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
             exitedAt ??= exit.IsCompleted ? time.GetTimestamp() : null;
             var isGraceOver = exitedAt is { } at && time.GetElapsedTime(at) > OutputGrace;
             var ready = Posix.poll(outputs, (nuint)outputs.Length, isGraceOver ? 0 : PollMilliseconds);
-            if (isGraceOver && (ready == 0 || bytesAfterExit > MaxBytesAfterExit)) // the command's own output is drained
+            if (isGraceOver && (ready == 0 || bytesAfterExit > MaxBytesAfterExit)) // the command's output is drained
                 return;
             for (var i = 0; ready > 0 && i < outputs.Length; i++)
             {

@@ -16,7 +16,7 @@ internal static class ProcessLogLine
     internal static LogLine? Parse(TaskId task, ReadOnlySpan<byte> line)
     {
         var timeEnd = line.IndexOf((byte)' ');
-        var (flagAt, textAt) = (timeEnd + " stdout ".Length, timeEnd + " stdout F ".Length); // all streams have six letters
+        var (flagAt, textAt) = (timeEnd + " stdout ".Length, timeEnd + " stdout F ".Length); // streams have six letters
         if (timeEnd < 0 || line.Length < textAt)
             return null;
         if (TimeField.Read(Encoding.ASCII.GetString(line[..timeEnd])) is not { } time)

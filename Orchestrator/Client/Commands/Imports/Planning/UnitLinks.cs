@@ -51,8 +51,8 @@ internal static partial class UnitLinks
             group (Service: service, Names: (attachment.Aliases ?? []).Append(service.Name)) by network.Name;
         foreach (var network in members)
         {
-            foreach (var link in LinkAllPairs(network.Select(member => member.Service.CutoverUnit), ImportRisks.SharedNetwork,
-                $"they share network {network.Key}"))
+            foreach (var link in LinkAllPairs(network.Select(member => member.Service.CutoverUnit),
+                ImportRisks.SharedNetwork, $"they share network {network.Key}"))
                 yield return link;
             foreach (var (caller, _) in network)
             {

@@ -91,8 +91,7 @@ internal sealed class DeployedPaths(
     public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> names) =>
     [
         .. names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths)
-            .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>())
-            .Where(HasVolumeForPath)
+            .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>()).Where(HasVolumeForPath)
             .Where(path => names.Any(name => PathNames.Overlap(name, path))),
     ];
 

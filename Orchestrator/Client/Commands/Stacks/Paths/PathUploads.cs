@@ -144,8 +144,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         && (!tree.HasFiles || tree.IsFile)
         && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
 
-    private void AddVolume(string name, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(
-        plan.Name, name, tree, isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.VolumeOrSecretOf(plan.Name, name)));
+    private void AddVolume(string name, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(plan.Name, name, tree,
+        isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.VolumeOrSecretOf(plan.Name, name)));
 
     private PathRoot? EnclosingVolume(string name) => _roots
         .Where(root => root.Volume is not null && PathNames.RelativePath(root.Name, name) is not null)

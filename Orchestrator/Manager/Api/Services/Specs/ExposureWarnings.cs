@@ -43,7 +43,8 @@ internal static class ExposureWarnings
 
         bool IsLost((string Host, string Path) at) => HasOptionAt(stored, at, option) && !IsProtected(at);
 
-        bool IsProtected((string Host, string Path) at) => HasOptionAt(spec, at, option) || HasOptionAt(spec, at, substitute ?? option);
+        bool IsProtected((string Host, string Path) at) =>
+            HasOptionAt(spec, at, option) || HasOptionAt(spec, at, substitute ?? option);
     }
 
     private static bool HasOptionAt(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>

@@ -103,8 +103,8 @@ internal static class NetworkPolicyChecks
     }
 
     /// <summary>Whether it names another service in this namespace. Other namespaces' services stay secret.</summary>
-    private static bool NamesOtherServiceInNamespace(ServiceSpec spec, CallerName name) => !name.IsNone && !name.IsAnyone
-        && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
+    private static bool NamesOtherServiceInNamespace(ServiceSpec spec, CallerName name) => !name.IsNone
+        && !name.IsAnyone && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
         && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);
 
     private static string? HintFor(StateSnapshot state, ServiceSpec spec, CallerName name)

@@ -127,8 +127,7 @@ internal sealed class PathEndpoints(ApiContext context)
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
             var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
-                .Where(path => names.ContainsKey(path.Source))
-                .Select(path => path with { Name = names[path.Source] }));
+                .Where(path => names.ContainsKey(path.Source)).Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;
             services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
         }

@@ -66,7 +66,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 mayHold = hold is not null && MayHoldAfter(attempt, reply);
                 if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
                     RecordOutcome(exchange, backend, reply);
-                var isFinal = reply is null && attempt.RetryBackend is null; // the task's response was not withheld for a retry
+                var isFinal = reply is null && attempt.RetryBackend is null; // no response was withheld for a retry
                 if (http.Response.HasStarted || isFinal)
                     return EndResponse(exchange, reply);
                 backend = PrepareRetry(exchange, reply, mayHold);
