@@ -62,7 +62,8 @@ public sealed partial class Agent : IDisposable
         var storage = new NodeStorage(context, () => runners!.Records());
         _engineMonitor = new EngineMonitor(context, storage, new EngineEvents
         {
-            Changed = () => _sessions!.Wake(), Recovered = OnEngineRecovered, Unavailable = outage => _worker!.Apply(outage),
+            Changed = () => _sessions!.Wake(), Recovered = OnEngineRecovered,
+            Unavailable = outage => _worker!.Apply(outage),
         });
         _runtimeCalls = new RuntimeCalls(context, _lister, () => _engineMonitor.Current);
         runners = new RunnerTable(context, _runtimeCalls, new TaskRunnerEvents

@@ -125,7 +125,8 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     }
 
     /// <summary>Returns the current leadership or waits for the next; null when the node stops.</summary>
-    public Task<Leadership?> AwaitLeadershipAsync(CancellationToken ct) => _context.StatusPublisher.AwaitLeadershipAsync(ct);
+    public Task<Leadership?> AwaitLeadershipAsync(CancellationToken ct) =>
+        _context.StatusPublisher.AwaitLeadershipAsync(ct);
 
     /// <summary>The status now, and after each change of leader or members. A slow reader skips some.</summary>
     public IAsyncEnumerable<MemberStatus> WatchAsync(CancellationToken ct) => _context.StatusPublisher.WatchAsync(ct);

@@ -58,7 +58,8 @@ internal static class ProgressEvaluator
         var extra = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
         return slots >= service.Desired
             && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + extra
-            && tasks.TrueForAll(task => IsDesired(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task));
+            && tasks.TrueForAll(task =>
+                IsDesired(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task));
     }
 
     /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>

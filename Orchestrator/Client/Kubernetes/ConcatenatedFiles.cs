@@ -80,7 +80,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     private int EndOfBlock(int body)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, body).Value };
-        for (var next = PossibleObjectStart().Match(text, Math.Min(body + 1, text.Length)); next.Success; next = next.NextMatch())
+        for (var next = PossibleObjectStart().Match(text, Math.Min(body + 1, text.Length)); next.Success;
+            next = next.NextMatch())
         {
             if (next.Value == "---")
                 return next.Index;

@@ -88,7 +88,9 @@ public sealed class BackupCatalog(StateSnapshot state)
             NextBackup = schedule?.NextAfter(now),
             Overdue = scheduleError.Length > 0 || (!isInProgress && schedule?.NextAfter(since) + Grace < now),
             Failures = failures.Length,
-            Error = scheduleError.Length > 0 ? $"the schedule cannot run: {scheduleError}" : failures.LastOrDefault()?.Error,
+            Error = scheduleError.Length > 0
+                ? $"the schedule cannot run: {scheduleError}"
+                : failures.LastOrDefault()?.Error,
             Warning = lastSuccess is { Warning.Length: > 0 } ? lastSuccess.Warning : null,
         };
     }

@@ -24,7 +24,8 @@ internal static class BackupOrder
     private static HashSet<TaskId> TasksAwaitingBackup(StateSnapshot state, BackupRun first) =>
         [.. state.All(StoredKinds.BackupRuns).Values
             .Where(run => !run.IsFinished && run.Meta.CreatedAt <= first.Meta.CreatedAt + BatchWindow)
-            .Select(run => TasksStoppedBy(state, run)).Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
+            .Select(run => TasksStoppedBy(state, run))
+            .Where(tasks => !Array.Exists(tasks, task => task.Status.IsPrimary))
             .SelectMany(tasks => tasks, (_, task) => task.Id)];
 
     private static ServiceTask[] TasksStoppedBy(StateSnapshot state, BackupRun run)

@@ -26,7 +26,8 @@ public static class BackupScheduler
     {
         var catalog = new BackupCatalog(state);
         return catalog.Policies.Select(policy => Schedule(catalog, policy, now, ids))
-            .Append([.. catalog.Runs.SelectMany(runs => ExpiredRuns(state, catalog, [.. runs], now)).Select(Change.Delete)])
+            .Append([.. catalog.Runs.SelectMany(runs => ExpiredRuns(state, catalog, [.. runs], now))
+                .Select(Change.Delete)])
             .Where(changes => !changes.IsEmpty);
     }
 

@@ -32,7 +32,8 @@ public static class CommandTargets
             VolumeMounts.Of(view, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
     }
 
-    public static string NoTaskMessage(string volume) => $"no running task mounts volume {volume}, so the command cannot run";
+    public static string NoTaskMessage(string volume) =>
+        $"no running task mounts volume {volume}, so the command cannot run";
 
     /// <summary>Host permissions and service accounts of the task and of all that share a network or volumes.</summary>
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)

@@ -20,8 +20,9 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null);
 
     /// <param name="state">scoped to one namespace</param>
-    public static BackupRun? UnfinishedRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
-        .Values.FirstOrDefault(run => run is { IsRestore: true, IsFinished: false } && run.Volume == volume);
+    public static BackupRun? UnfinishedRestoreOf(StateSnapshot state, string volume) =>
+        state.All(StoredKinds.BackupRuns).Values
+            .FirstOrDefault(run => run is { IsRestore: true, IsFinished: false } && run.Volume == volume);
 
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
     public IEnumerable<List<Volume>> RestoreGroups(DateTimeOffset now)

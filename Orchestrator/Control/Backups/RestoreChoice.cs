@@ -71,7 +71,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (SnapshotNames.HasUnlistedPartners(snapshot))
             throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
-        var orphaned = partners.Where(name => IsOrphaned(name) && history.PartnerSnapshotOf(snapshot, name) is not null);
+        var orphaned = partners
+            .Where(name => IsOrphaned(name) && history.PartnerSnapshotOf(snapshot, name) is not null);
         return [.. _siblings.Transitive(run.Volume, partners.Contains).Union(orphaned)];
     }
 
@@ -216,6 +217,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + "both volumes are on one node: restore or move that one too";
         foreach (var partner in SkipsPartners ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
             yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"
-                + (history.PartnerSnapshotOf(snapshot, partner) is { } match ? $": its matching snapshot is {match.Id[..8]}" : "");
+                + (history.PartnerSnapshotOf(snapshot, partner) is { } match
+                    ? $": its matching snapshot is {match.Id[..8]}"
+                    : "");
     }
 }

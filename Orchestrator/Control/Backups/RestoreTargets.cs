@@ -30,7 +30,8 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
         var backupRuns = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == ns).ToArray();
         var activeCopies = BackupCatalog.ActiveCopies(state, ns, volume);
         string[] names = [volume, .. _siblings.Of(volume)];
-        var restoring = backupRuns.Where(run => run is { IsRestore: true, IsFinished: false } && names.Contains(run.Volume))
+        var restoring = backupRuns
+            .Where(run => run is { IsRestore: true, IsFinished: false } && names.Contains(run.Volume))
             .Select(run => run.NodeId).OfType<NodeId>();
         var current = restoring.Concat(activeCopies.Select(copy => copy.NodeId)).Select(state.Node)
             .FirstOrDefault(node => node is { IsReady: true });
@@ -46,7 +47,8 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
 
     private IEnumerable<Node> Rank(List<Node> usable, BackupRun[] backupRuns, Func<NodeId, int>? planned)
     {
-        var succeededOn = backupRuns.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
+        var succeededOn = backupRuns.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId)
+            .ToHashSet();
         var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
             .ThenBy(node => !succeededOn.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxCandidates).ToList();

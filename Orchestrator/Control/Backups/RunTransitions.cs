@@ -246,7 +246,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return null;
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveCopies(run)[0]);
         return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
-            ? ReleaseAndEnter(BackupPhase.Queued, Runs.Select(r => r with { Group = "", StoppedAt = null, Warning = "" }))
+            ? ReleaseAndEnter(
+                BackupPhase.Queued, Runs.Select(r => r with { Group = "", StoppedAt = null, Warning = "" }))
             : null;
     }
 

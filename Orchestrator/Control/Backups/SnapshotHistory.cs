@@ -85,7 +85,8 @@ public sealed class SnapshotHistory
     public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
     [
         .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
-            (name == volume ? snapshot : PartnerSnapshotOf(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
+            (name == volume ? snapshot : PartnerSnapshotOf(snapshot, name)) is { } match
+            && _lineages[name].IsEmptied(match)),
     ];
 
     /// <returns>the newest good snapshot, preferably of this cluster or one it was restored from; else null</returns>

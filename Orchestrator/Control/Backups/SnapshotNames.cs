@@ -47,7 +47,8 @@ public static class SnapshotNames
 
     /// <summary>Tags a safety snapshot, taken before a dump is loaded. It is never restored by default.</summary>
     public static ImmutableArray<string> SafetySnapshotTagsOf(Cluster cluster, Volume copy) =>
-        [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage, SafetySnapshotTag];
+        [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage,
+            SafetySnapshotTag];
 
     public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
 

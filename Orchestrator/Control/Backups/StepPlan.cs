@@ -109,7 +109,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return run.IsCluster ? request with { Tags = [.. request.Tags, .. ImageTags()] } : request;
     }
 
-    private IEnumerable<string> ImageTags() => ImageCatalog.CurrentImages(state).Select(SnapshotNames.ImageTag).Distinct();
+    private IEnumerable<string> ImageTags() =>
+        ImageCatalog.CurrentImages(state).Select(SnapshotNames.ImageTag).Distinct();
 
     /// <returns>null if the volume has no dump command</returns>
     private StepCall? UndoCall(Volume copy)
@@ -197,7 +198,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    private BackupSettings? SettingsOf(string volume) => Array.Find(_groupRuns, member => member.Volume == volume)?.Settings
+    private BackupSettings? SettingsOf(string volume) =>
+        Array.Find(_groupRuns, member => member.Volume == volume)?.Settings
         ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings;
 
     /// <summary>Reports the removed snapshots, and warns if the new snapshot shows a wiped volume.</summary>

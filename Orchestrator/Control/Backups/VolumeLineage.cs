@@ -87,7 +87,8 @@ public sealed class VolumeLineage
     /// <summary>Whether the volume still has the data of this snapshot, judged by the last run, else by age.</summary>
     private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
     {
-        if (!IsOwnOrAncestors(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
+        if (!IsOwnOrAncestors(untagged)
+            || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
             return false;
         return _succeededRuns is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
     }

@@ -18,7 +18,8 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         [.. state.Services.Values.Where(service => service.Namespace == ns && service.Spec.Template.HasMounts())];
 
     /// <summary>The services whose current spec mounts the volume.</summary>
-    public IEnumerable<Service> ServicesOf(string volume) => SlotsMounting(volume).Select(slot => slot.Service).Distinct();
+    public IEnumerable<Service> ServicesOf(string volume) =>
+        SlotsMounting(volume).Select(slot => slot.Service).Distinct();
 
     /// <summary>The other volumes that those specs mount with it, read-only ones included.</summary>
     public IEnumerable<string> MountedWith(string volume) => SlotsMounting(volume).SelectMany(slot => slot.Mounts)

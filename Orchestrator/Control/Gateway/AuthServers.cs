@@ -12,7 +12,8 @@ namespace Orchestrator.Control.Gateway;
 /// </summary>
 public static class AuthServers
 {
-    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer = [];
+    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer =
+        [];
 
     /// <returns>the server, or why it cannot be used</returns>
     public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)

@@ -19,7 +19,8 @@ internal static class DomainRollback
         var template = TemplateIdentity.Canonical(restoredRevision.Spec);
         var earlierSpec = state.RevisionsOf(restoredRevision.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
-        var earlierSpecWithDomains = ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
+        var earlierSpecWithDomains =
+            ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
         var adjusted = WithPorts(merged, earlierSpecWithDomains);
         if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(restoredRevision.ServiceId) is { } service)
             adjusted = EarlierPaths.WithStripPrefixOf(
@@ -32,7 +33,9 @@ internal static class DomainRollback
             return adjusted;
         adjusted = RestoreLabels(adjusted, earlierSpec, IsNetworkPolicy);
         // The earlier policy may have had a network only through a domain.
-        return NetworkPolicyWorks(state, adjusted) ? adjusted : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
+        return NetworkPolicyWorks(state, adjusted)
+            ? adjusted
+            : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
     }
 
     /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
@@ -79,7 +82,8 @@ internal static class DomainRollback
         {
             var (name, all) = (domains.Type.ItemKey!(item), domains.Of(spec));
             if (all.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
-                || TargetPorts.EarlierRouteOf(added, all, domains.Of(earlierSpec)) is not { } old || old.Port == added.Port)
+                || TargetPorts.EarlierRouteOf(added, all, domains.Of(earlierSpec)) is not { } old
+                || old.Port == added.Port)
                 return item;
             return old.Port > 0 ? $"{name}={old.Port}" : name;
         }

@@ -140,7 +140,8 @@ public static class TargetPorts
         var byName = earlier.ToLookup(GatewayOptions.NameOf);
         var samePort = routes.Where(other => other.Port == route.Port).ToList();
         var named = samePort.Prepend(route).SelectMany(other => byName[GatewayOptions.NameOf(other)]).FirstOrDefault();
-        var haveOnePort = samePort.Count == routes.Length && SinglePortOf(earlier.Select(other => other.Port)) is not null;
+        var haveOnePort = samePort.Count == routes.Length
+            && SinglePortOf(earlier.Select(other => other.Port)) is not null;
         return named ?? (haveOnePort ? earlier[0] : null);
     }
 
@@ -164,5 +165,6 @@ public static class TargetPorts
         _ => SinglePortOf(ListeningPorts(state, task)) ?? 0,
     };
 
-    private static int? SinglePortOf(IEnumerable<int> ports) => ports.Distinct().Take(2).ToArray() is [var only] ? only : null;
+    private static int? SinglePortOf(IEnumerable<int> ports) =>
+        ports.Distinct().Take(2).ToArray() is [var only] ? only : null;
 }

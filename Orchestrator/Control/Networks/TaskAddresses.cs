@@ -90,7 +90,8 @@ public sealed class TaskAddresses
     /// <param name="last">the last allocated address; null or empty if none</param>
     private sealed class RingCursor(NetworkId network, AddressSpace addresses, string? last)
     {
-        private UInt128 _next = last is { Length: > 0 } ? addresses.After(AddressBlock.ParseAddress(last)) : addresses.At(0);
+        private UInt128 _next =
+            last is { Length: > 0 } ? addresses.After(AddressBlock.ParseAddress(last)) : addresses.At(0);
         private UInt128 _remaining;
         private bool _isFree;
 

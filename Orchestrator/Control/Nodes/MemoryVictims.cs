@@ -59,7 +59,8 @@ internal static class MemoryVictims
         var protectedPriority = tasks.Where(task => IsInCooldown(context, task))
             .Min(task => (int?)Priority.Of(context.State, task).Level);
         return tasks.Select(task => AsVictim(context, task)).OfType<Victim>()
-            .Where(victim => victim.Excess >= MinExcess && (protectedPriority is null || victim.Level < protectedPriority))
+            .Where(victim => victim.Excess >= MinExcess
+                && (protectedPriority is null || victim.Level < protectedPriority))
             .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
     }
 

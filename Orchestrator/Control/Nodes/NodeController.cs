@@ -58,7 +58,8 @@ public sealed class NodeController : IController
             [Change.Require(node), .. budgets.Preconditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
         var parts = changes.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. conditions, .. part] });
-        return new ControllerDecision([.. parts], evictions.Count < toEvict.Length ? context.Now + RetryInterval : null);
+        return new ControllerDecision(
+            [.. parts], evictions.Count < toEvict.Length ? context.Now + RetryInterval : null);
     }
 
     /// <summary>Marks a drained node's tasks to move within their disruption budgets, and unmarks the others.</summary>
@@ -81,5 +82,6 @@ public sealed class NodeController : IController
     /// <summary>A global (pinned) task needs the mark only for the deadline that overrides its budget.</summary>
     private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
-        && (task.PinnedNode is null || NodeFitness.IsProtectedFromDrain(state, task)) && NodeFitness.IsDrained(state, task);
+        && (task.PinnedNode is null || NodeFitness.IsProtectedFromDrain(state, task))
+        && NodeFitness.IsDrained(state, task);
 }

@@ -65,7 +65,8 @@ public static class NodeFitness
         if (VolumeHolds.RestoredBy(state, task) is not null)
             return true; // it or a sharer is restoring a database dump
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
-        var mustStayAvailable = group.Any(member => AvailabilityGate.HasBudget(state, member) || HasDatabasePeers(member));
+        var mustStayAvailable =
+            group.Any(member => AvailabilityGate.HasBudget(state, member) || HasDatabasePeers(member));
         return mustStayAvailable && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
 
         bool HasDatabasePeers(ServiceTask member) =>

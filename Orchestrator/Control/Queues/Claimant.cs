@@ -6,7 +6,8 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Identical unschedulable tasks that may reclaim capacity from other queues (namespaces).</summary>
 /// <param name="Since">when the oldest waiting task of their group began to wait</param>
-internal sealed record Claimant(Preemptor Preemptor, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
+internal sealed record Claimant(
+    Preemptor Preemptor, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
 {
     /// <summary>Limits the cost of one search for victims.</summary>
     private const int MaxNodes = 100;

@@ -103,7 +103,8 @@ internal sealed class NodeHolds
     /// <summary>Among the nodes whose resources are taken by other tasks, the one with the least shortage.</summary>
     private Candidate? ChooseNode(Claimant claimant)
     {
-        var best = claimant.NodesToSearch(_schedulingRun.Table, _schedulingRun.Now, PendingTimeBeforeHold, out var isPartial)
+        var best = claimant
+            .NodesToSearch(_schedulingRun.Table, _schedulingRun.Now, PendingTimeBeforeHold, out var isPartial)
             .Where(node => UsageAfterJobs(claimant, node) is not null && NeedsHold(claimant, node))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.TieBreaker));
         if (best is null && isPartial)

@@ -65,7 +65,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         var task = blocked.Tasks[0];
         if (run.Table.Find(task.Nomination!.Node.Value) is not { } node)
             return false;
-        var isEligible = (claimant.Preemptor.OnlyNode ?? node) == node && NodeFilters.Fixed.PassAll(claimant.Group, node);
+        var isEligible = (claimant.Preemptor.OnlyNode ?? node) == node
+            && NodeFilters.Fixed.PassAll(claimant.Group, node);
         if (!isEligible || run.Preemptions.PlanWithoutVictims(claimant.Group, node) is not { } plan)
             return false;
         Claim(claimant, plan, task, reason: "");
@@ -98,7 +99,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     {
         var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
         if (isPartial)
-            nodes.InsertRange(0, _nodesWithVictims.Select(index => run.Table[index]).Where(claimant.LacksOnlyResources));
+            nodes.InsertRange(
+                0, _nodesWithVictims.Select(index => run.Table[index]).Where(claimant.LacksOnlyResources));
         nodes.RemoveAll(holds.IsHeld); // the victims would also have to make room for the task that holds the node
         var plan = _planner.Plan(claimant, nodes, minShare);
         if (plan is null && isPartial)

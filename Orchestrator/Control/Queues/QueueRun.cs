@@ -170,7 +170,8 @@ internal sealed class QueueRun
     private bool ScheduleHoldFirst(Backlog backlog, QueueRank rank)
     {
         QueueShare? due = null;
-        if (_tasksWithHolds.TryGetValue(backlog.Queue, out var held) && held.Priority.Level >= backlog.Head.Priority.Level)
+        if (_tasksWithHolds.TryGetValue(backlog.Queue, out var held)
+            && held.Priority.Level >= backlog.Head.Priority.Level)
             due = backlog.Queue;
         else if (rank.IsBorrowing && _queuesWithDueHold.Count > 0)
             due = _queuesWithDueHold.FirstOrDefault(queue => queue != backlog.Queue);
@@ -240,7 +241,8 @@ internal sealed class QueueRun
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
             hasClaim = _claims.Resolve(
-                new Claimant(blocked.Preemptor, queue, demand, _waitingSince[batch.Key]) { IsReplacement = isReplacement },
+                new Claimant(blocked.Preemptor, queue, demand, _waitingSince[batch.Key])
+                    { IsReplacement = isReplacement },
                 blocked);
         _run.Blocked.Clear();
         return hasClaim;

@@ -75,7 +75,9 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
                 ? Math.Max(guaranteeUsed, (Allocated(resource) + (amount * earlier)) / guaranteed)
                 : double.PositiveInfinity;
         }
-        return guaranteeUsed < 1 ? new(IsBorrowing: false, guaranteeUsed) : new(IsBorrowing: true, LevelWith(demand, earlier));
+        return guaranteeUsed < 1
+            ? new(IsBorrowing: false, guaranteeUsed)
+            : new(IsBorrowing: true, LevelWith(demand, earlier));
     }
 
     /// <summary>One more such task stays within the guarantee.</summary>

@@ -46,7 +46,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     }
 
     /// <summary>Adds victims greedily, highest share first, until the task fits. Then drops redundant ones.</summary>
-    private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double minLevel)
+    private EvictionPlan? PlanOn(
+        Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double minLevel)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
         var initial = preemptions.UsageBeforeVictims(claimant.Preemptor, node);
@@ -56,7 +57,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         {
             if (Fits(usageLeft))
                 break;
-            if (VictimSetOf(occupant, occupants) is not { } victims || !FreesLackingResource(victims, claimant, usageLeft, node)
+            if (VictimSetOf(occupant, occupants) is not { } victims
+                || !FreesLackingResource(victims, claimant, usageLeft, node)
                 || !CanSpare([.. chosen, victims], minLevel))
                 continue;
             chosen.Add(victims);

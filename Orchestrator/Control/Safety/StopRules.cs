@@ -35,7 +35,8 @@ internal readonly record struct StopRule(
     BudgetRule Budget = Ignored, StopConcurrency StopConcurrency = StopConcurrency.None,
     bool WaitsForRestore = false, bool PrimaryLast = false, bool IsFailure = false)
 {
-    public bool MayWait => Budget >= AtLeastOne || StopConcurrency != StopConcurrency.None || WaitsForRestore || PrimaryLast;
+    public bool MayWait =>
+        Budget >= AtLeastOne || StopConcurrency != StopConcurrency.None || WaitsForRestore || PrimaryLast;
 }
 
 /// <summary>Maps each stop cause to the safety rules that apply to it.</summary>

@@ -162,7 +162,8 @@ internal sealed class GroupNodes
     public GroupRank RankOf(Candidate candidate)
     {
         var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_groupId));
-        var unmet = rank.SoftViolations + _affinities.UnmetSoftCount(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0);
+        var unmet = rank.SoftViolations + _affinities.UnmetSoftCount(candidate)
+            + (_dependencies.IsFull(candidate) ? 1 : 0);
         // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
         var usesLoad = Request.Demand is not null; // set only by the usage strategy
         var spreads = usesLoad ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;

@@ -5,7 +5,8 @@ namespace Orchestrator.Control.Scheduling;
 /// <param name="Share">millionths of the requested resources (CPU, memory) reserved after placement, summed; negative
 /// for binpack; for the usage strategy, the node's load after placement</param>
 /// <param name="Tasks">negative for binpack</param>
-internal readonly record struct NodeRank(int SoftViolations, long Share, int Tasks, ulong TieBreaker) : IComparable<NodeRank>
+internal readonly record struct NodeRank(int SoftViolations, long Share, int Tasks, ulong TieBreaker)
+    : IComparable<NodeRank>
 {
     private const double Scale = 1_000_000;
 
@@ -65,8 +66,9 @@ internal readonly record struct GroupRank(int Failures, int SoftViolations, int 
     }
 
     /// <summary>Compares the criteria that take precedence over spreading across branches.</summary>
-    public int ComparePenalties(GroupRank other) =>
-        Failures != other.Failures ? Failures.CompareTo(other.Failures) : SoftViolations.CompareTo(other.SoftViolations);
+    public int ComparePenalties(GroupRank other) => Failures != other.Failures
+        ? Failures.CompareTo(other.Failures)
+        : SoftViolations.CompareTo(other.SoftViolations);
 }
 
 /// <summary>The rank of a branch: the nodes with one label value of a spread preference, such as a zone.</summary>

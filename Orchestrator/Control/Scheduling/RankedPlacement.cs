@@ -127,7 +127,8 @@ internal sealed class RankedPlacement
         }
     }
 
-    private bool HasPoolRanked(PlacementBranch leaf) => _poolRankedCount > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
+    private bool HasPoolRanked(PlacementBranch leaf) =>
+        _poolRankedCount > 0 && leaf.Nodes.Count > 0 && !_group.RequiresMatch;
 
     private bool IsPoolRankedAndFits(Candidate candidate) =>
         !_group.IsGroupRanked(candidate) && NodeFilters.Group.PassAll(_group, candidate);

@@ -39,7 +39,8 @@ internal sealed class RetainedResources
             return null;
         foreach (var stopped in AvailabilityGate.WithOwners(state, old))
         {
-            var nextRevision = stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
+            var nextRevision =
+                stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
             var isStoppedByUpdate = nextRevision is not null && nextRevision != stopped.Revision
                 && stopped is { Eviction: null, Desired: TaskState.Shutdown };
             if (isStoppedByUpdate || VolumeHolds.EvictedByHold(stopped)) // evicted for a backup, restore or move
@@ -74,7 +75,8 @@ internal sealed class RetainedResources
     public void CountTasksIn(GroupNodes group)
     {
         if (_byService.TryGetValue(group.Request.Service, out var all))
-            foreach (var entry in all.Where(entry => entry.IsReserved && entry.Beneficiary.ServiceId == group.Request.Service))
+            foreach (var entry in all
+                .Where(entry => entry.IsReserved && entry.Beneficiary.ServiceId == group.Request.Service))
                 group.AddClaim(entry.Node);
     }
 

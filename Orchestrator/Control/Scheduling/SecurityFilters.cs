@@ -33,10 +33,12 @@ public static class SecurityFilters
     internal static NodeFilter HostAccess { get; } = new(
         "host access", FilterScope.Fixed,
         (group, candidate) => DeniedHostAccess(group, candidate) == AgentAbilities.None,
-        (group, n) => $"{HostAccessSetting.Format(group.Request.RequiredAbilities)} not allowed on {NodeFilters.Nodes(n)}")
+        (group, n) =>
+            $"{HostAccessSetting.Format(group.Request.RequiredAbilities)} not allowed on {NodeFilters.Nodes(n)}")
     {
         Wakes = WakeEvents.NodeReady,
-        Detail = (group, candidate) => HostAccessDetail(HostAccessSetting.Format(DeniedHostAccess(group, candidate)), candidate),
+        Detail = (group, candidate) =>
+            HostAccessDetail(HostAccessSetting.Format(DeniedHostAccess(group, candidate)), candidate),
     };
 
     public static bool Excludes(HostRestrictions restrictions, Node node) =>

@@ -21,7 +21,9 @@ public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Fa
     {
         var earlierFailures = task.Restart?.Failures ?? 0;
         if (task.Status.State is TaskState.Failed or TaskState.Rejected)
-            return Restarts.IsFinal(state, task) ? new FailingSlot(task, task, earlierFailures + 1, RetryAt: null) : null;
+            return Restarts.IsFinal(state, task)
+                ? new FailingSlot(task, task, earlierFailures + 1, RetryAt: null)
+                : null;
         var hasEnded = task.Desired > TaskState.Complete || task.Status.State.IsTerminal();
         if (earlierFailures == 0 || hasEnded
             || (task.Status.State == TaskState.Running && now - task.Restart!.NotBefore >= Defaults.StableRun))

@@ -50,7 +50,8 @@ internal static class GlobalTasks
         var stopsLeft = StopsAllowedByUpdate(plan, progress, excluded, hasEligibleNode);
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
-            var (reason, hasDisruptionBudget) = (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
+            var (reason, hasDisruptionBudget) =
+                (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
             if (hasDisruptionBudget && isAddingTask)
                 continue;
             // If the task's own revision allows the node, the update excludes it. Otherwise the node has changed.

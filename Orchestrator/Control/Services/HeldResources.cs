@@ -17,7 +17,8 @@ internal static class HeldResources
     public static IReadOnlyList<ServiceTask> BlockingTasks(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
-        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && IsSuccessorUnschedulable(old)).ToList();
+        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && IsSuccessorUnschedulable(old))
+            .ToList();
         // A start-first update stops an old task early only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
@@ -32,7 +33,8 @@ internal static class HeldResources
 
         ServiceTask? SuccessorOf(ServiceTask old) => successors.GetValueOrDefault(progress.SlotOf(old));
 
-        bool IsSuccessorUnschedulable(ServiceTask old) => SuccessorOf(old) is { } successor && IsUnschedulable(successor);
+        bool IsSuccessorUnschedulable(ServiceTask old) =>
+            SuccessorOf(old) is { } successor && IsUnschedulable(successor);
 
         ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
@@ -48,7 +50,8 @@ internal static class HeldResources
     public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
     {
         var occupied = leaving.Select(task => task.SlotKey).ToHashSet();
-        ServiceTask[] waiting = [.. plan.Active.Where(task => IsUnschedulable(task) && !occupied.Contains(task.SlotKey))];
+        ServiceTask[] waiting =
+            [.. plan.Active.Where(task => IsUnschedulable(task) && !occupied.Contains(task.SlotKey))];
         if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
             return [];
         var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: leaving.Where(progress.IsOutdated)).Count > 0;

@@ -24,7 +24,8 @@ internal static class Removal
         if (!plan.Tasks.IsEmpty)
             return lastRevision?.DeferredStop is null
                 ? decision
-                : decision with { Changes = decision.Changes.Add(Change.Update(lastRevision with { DeferredStop = null })) };
+                : decision
+                    with { Changes = decision.Changes.Add(Change.Update(lastRevision with { DeferredStop = null })) };
         return decision with
         {
             Changes =

@@ -45,7 +45,9 @@ public static class Restarts
             return null;
         var delay = policy?.Delay ?? Defaults.RestartDelay;
         var failures = succeeded ? 0 : ConsecutiveFailures(ended);
-        var wait = succeeded ? DelayAfterSuccess(delay) : DelayAfterFailure(delay, HasWindowedLimit(policy) ? 1 : failures, ended.Id);
+        var wait = succeeded
+            ? DelayAfterSuccess(delay)
+            : DelayAfterFailure(delay, HasWindowedLimit(policy) ? 1 : failures, ended.Id);
         return new RestartRecord
         {
             Replaces = ended.Id,

@@ -73,7 +73,9 @@ public static class Revisions
             ManualMaintenance = state.Format < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, updateState == UpdateState.Updating && !isDeployment),
-            UpdateStatus = continuesUpdate ? continuedStatus : StatusAfter(state, old, next, template, updateState, message, now),
+            UpdateStatus = continuesUpdate
+                ? continuedStatus
+                : StatusAfter(state, old, next, template, updateState, message, now),
         });
         yield return Change.Create(revision);
         if (equivalent is not null)

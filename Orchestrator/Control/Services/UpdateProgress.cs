@@ -357,9 +357,10 @@ internal sealed class UpdateProgress
             : null;
 
     /// <summary>The new task finds no node, and its predecessor has ended. Only a failed update restores it.</summary>
-    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsUnschedulable(task) && _upToDate.Includes(task)
-        && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
-        && old.Status.State.IsTerminal() && !_upToDate.Includes(old);
+    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsUnschedulable(task)
+        && _upToDate.Includes(task) && task.Restart is { } restart
+        && _plan.Find(restart.Replaces) is { RunningSince: not null } old && old.Status.State.IsTerminal()
+        && !_upToDate.Includes(old);
 
     /// <summary>One task for each slot in which a new one has failed.</summary>
     private ServiceTask[] FailedTasks() =>
@@ -480,7 +481,8 @@ internal sealed class UpdateProgress
     {
         // A prepared task may start only after its predecessor has stopped, so it fails only if that takes too long.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return _stoppingBySlot.Value.TryGetValue(task.SlotKey, out var old) && _plan.IsDue(StopDueAt(old) + Deadline);
+            return _stoppingBySlot.Value.TryGetValue(task.SlotKey, out var old)
+                && _plan.IsDue(StopDueAt(old) + Deadline);
         var start = UnreadySince(task);
         return _plan.IsDue((start > _startedAt ? start : _startedAt!.Value) + Deadline);
     }

@@ -21,7 +21,8 @@ public static class DeployedImages
         ImmutableArray<RecordedService> services =
             [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
-        var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf).ToHashSet();
+        var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf)
+            .ToHashSet();
         return current with
         {
             Services = services,

@@ -89,7 +89,8 @@ public static class OneShots
     }
 
     /// <summary>Adds that wait to the changes that update one service, such as those of a deploy webhook.</summary>
-    public static ImmutableArray<Change> WaitForRunning(StateSnapshot state, Service old, ImmutableArray<Change> changes)
+    public static ImmutableArray<Change> WaitForRunning(
+        StateSnapshot state, Service old, ImmutableArray<Change> changes)
     {
         if (state.Format < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)

@@ -35,7 +35,8 @@ public static class Pruning
     private static bool TakesOver(ServiceSpec pruned, ServiceSpec? old, ServiceSpec next)
     {
         var gained = WritableSourcesOf(next).Except(WritableSourcesOf(old)).ToList();
-        var takesData = WritableSourcesOf(pruned).Any(source => gained.Exists(other => MountSources.Overlap(source, other)));
+        var takesData = WritableSourcesOf(pruned)
+            .Any(source => gained.Exists(other => MountSources.Overlap(source, other)));
         var takesPort = HostPortsOf(next).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned)).Any();
         var mayTakeUndeclaredPort = old is null && UsesHostNetwork(next) && UsesHostNetwork(pruned);
         return takesData || takesPort || mayTakeUndeclaredPort;
@@ -59,7 +60,9 @@ public static class Pruning
                 .Where(task => task.Desired <= TaskState.Complete && HeldResources.IsUnschedulable(task))];
             if (unplaced.Length == 0 || BlockersOf(context, unplaced, pruned) is not { } blockers)
                 continue;
-            return WouldInterruptJobOrRestore(state, revision) ? [] : [Change.Require(revision), .. Remove(context, blockers)];
+            return WouldInterruptJobOrRestore(state, revision)
+                ? []
+                : [Change.Require(revision), .. Remove(context, blockers)];
         }
         return [];
     }

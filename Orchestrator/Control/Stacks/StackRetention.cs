@@ -35,9 +35,10 @@ public static class StackRetention
     }
 
     /// <summary>Removing a secret or config also deletes the retained versions with the same name.</summary>
-    public static IEnumerable<Change> DeleteRetained(StateSnapshot state, TaskFile file) => state.All(StoredKinds.PrunedFiles)
-        .Values.Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
-        .Select(Change.Delete);
+    public static IEnumerable<Change> DeleteRetained(StateSnapshot state, TaskFile file) =>
+        state.All(StoredKinds.PrunedFiles).Values
+            .Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
+            .Select(Change.Delete);
 
     public static PrunedFile? FindRetained(StateSnapshot state, string stack, FileId id) =>
         state.All(StoredKinds.PrunedFiles).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + id.Value);
@@ -77,7 +78,8 @@ public static class StackRetention
             if (history.Newest is not { IsOpen: false } || changes.Any(change => change.Value is PrunedFile))
                 continue;
             if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))
-                changes = changes.AddRange(Delete(state, stack, history.All).Where(row => deletedKeys.Add(row.Key)).ToList());
+                changes = changes.AddRange(
+                    Delete(state, stack, history.All).Where(row => deletedKeys.Add(row.Key)).ToList());
         }
         return changes;
     }

@@ -173,7 +173,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             return revision.HasSucceeded;
         // A partial deployment also records the stack's other services, without waiting for them.
         var untouched = revision.Services.ExceptBy(deployment.Services, service => service.Spec.Name);
-        return revision.HasSucceeded && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
+        return revision.HasSucceeded
+            && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
     }
 
     /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>

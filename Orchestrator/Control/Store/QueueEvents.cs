@@ -21,7 +21,8 @@ internal static class QueueEvents
     {
         if (task.Eviction is { Preemptor: not null } eviction && batch.After.Format >= Formats.Usage
             && batch.Before.Task(task.Id)?.Eviction?.Preemptor is null)
-            batch.Add(Table.Tasks, Preempt, task.Key, TaskAttributes(batch, task, task.NodeId).Add("reason", eviction.Reason));
+            batch.Add(Table.Tasks, Preempt, task.Key,
+                TaskAttributes(batch, task, task.NodeId).Add("reason", eviction.Reason));
         if (task.Nomination is { IsHold: true } hold && batch.Before.Task(task.Id)?.Nomination != hold)
             batch.Add(Table.Tasks, Hold, task.Key, TaskAttributes(batch, task, hold.Node));
     }

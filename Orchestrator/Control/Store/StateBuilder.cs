@@ -77,7 +77,8 @@ internal sealed class StateBuilder
                 && Routes().ConflictOf(service, gateway) is not null,
             // The gateway cannot use ports that are already published, unless no service has a domain.
             GatewaySettings { Placement: var next } when (next ?? stored) is not null =>
-                Routes().AnyServiceWithDomain() is not null && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
+                Routes().AnyServiceWithDomain() is not null
+                && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
             _ => false,
         };
         return conflicts ? new Refusal(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;

@@ -217,7 +217,8 @@ public sealed class StateSnapshot
     public bool HasUnplacedTasks => !Unplaced.IsEmpty;
 
     /// <summary>Counts of the service's resource-holding tasks by node ID. A node may appear more than once.</summary>
-    public IEnumerable<KeyValuePair<string, int>> TaskCountsByNode(ServiceId service) => ContentOf(service).PlacedTasks();
+    public IEnumerable<KeyValuePair<string, int>> TaskCountsByNode(ServiceId service) =>
+        ContentOf(service).PlacedTasks();
 
     /// <summary>Tasks of the service that failed on a node or were rejected there, as long as they are kept.</summary>
     public TaskMap FailuresOf(ServiceId service) => ContentOf(service).Failed;

@@ -101,7 +101,9 @@ public static class CanaryAnalysis
             if (ReadyAt(state, service) is not { } readyAt)
                 return "the canary tasks to become ready";
             var start = new[] { readyAt + CanaryEvidence.WarmUp, evidence.Since }.Max();
-            return isBeforeDeadline && now < start + duration ? $"the end of the analysis period of {Text(duration)}" : null;
+            return isBeforeDeadline && now < start + duration
+                ? $"the end of the analysis period of {Text(duration)}"
+                : null;
         }
     }
 

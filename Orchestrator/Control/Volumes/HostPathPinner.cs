@@ -152,7 +152,9 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private HostPathPin NewPin(ServicePaths service, List<ServicePaths> group)
     {
-        var nodes = EligibleNodesOriginFirst(group) is { Count: > 0 } forGroup ? forGroup : EligibleNodesOriginFirst([service]);
+        var nodes = EligibleNodesOriginFirst(group) is { Count: > 0 } forGroup
+            ? forGroup
+            : EligibleNodesOriginFirst([service]);
         if (nodes.Count == 0)
             return PinTo(origin);
         // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.

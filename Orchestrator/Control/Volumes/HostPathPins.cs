@@ -95,7 +95,8 @@ public static class HostPathPins
             MovePins(WithRecordsSharingData([record], RecordsIn(state, spec.Namespace).Select(WithPendingChange)),
                 id, next, changed);
 
-        PlacementRecord WithPendingChange(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
+        PlacementRecord WithPendingChange(PlacementRecord stored) =>
+            changed.TryGetValue(stored.Key, out var now) ? now : stored;
     }
 
     /// <summary>Services that share data move together, or not at all.</summary>

@@ -39,7 +39,8 @@ public static class Suspensions
     /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
-    public static ImmutableArray<Change> EvictMountingTasks(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    public static ImmutableArray<Change> EvictMountingTasks(
+        StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         var evicted =

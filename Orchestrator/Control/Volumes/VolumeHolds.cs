@@ -66,7 +66,8 @@ public static class VolumeHolds
         var stopping = hold with { StopsTasks = true };
         foreach (var copy in copies)
             draft.Put(copy with { Hold = stopping });
-        return new([.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
+        return new(
+            [.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>

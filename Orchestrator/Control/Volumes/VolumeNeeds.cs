@@ -36,8 +36,9 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         .ToLookup(slot => slot.Service, slot => slot.Number);
 
     /// <summary>The services whose tasks would start on this copy.</summary>
-    public IEnumerable<Service> ServicesOf(Volume copy) =>
-        copy.IsActive ? ServicesByVolume[copy.Name].Where(service => copy.IsBound || NeedsPerNodeCopy(service, copy)) : [];
+    public IEnumerable<Service> ServicesOf(Volume copy) => copy.IsActive
+        ? ServicesByVolume[copy.Name].Where(service => copy.IsBound || NeedsPerNodeCopy(service, copy))
+        : [];
 
     /// <returns>why the copy must not be deleted; null if it may be</returns>
     public string? RefusalFor(Volume copy)
@@ -115,7 +116,8 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     }
 
     /// <summary>Like <see cref="ServicesByVolume"/>, for node-dependent names, which have no state rows.</summary>
-    private ILookup<string, Service> ServicesByVolumeOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
+    private ILookup<string, Service> ServicesByVolumeOn(Node node) => _byNode.GetValueOrDefault(node.Id)
+        ?? (_byNode[node.Id] = (
         from use in specs
         from mount in SpecReferences.VolumesOf(use.Spec)
         where !VolumeMounts.IsNamed(mount)

@@ -117,7 +117,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// <summary>Activates the copy in place of the rows that conflict with it, unless the table is newer.</summary>
     private void RecordCurrent(Volume copy)
     {
-        var conflicting = _table.CopiesOf(copy.Name).Where(row => IsSameCopy(row, copy) || Competes(row, copy)).ToArray();
+        var conflicting = _table.CopiesOf(copy.Name).Where(row => IsSameCopy(row, copy) || Competes(row, copy))
+            .ToArray();
         var isTableNewer = conflicting.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
         var hasActiveRow = Array.Exists(conflicting, row => row.IsActive);
         if (isTableNewer || (!hasActiveRow && WasResetAfter(copy)))
@@ -129,8 +130,10 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             Meta = existing?.Meta ?? copy.Meta,
             Hold = existing?.Hold,
             Slots = [.. copy.Slots.Union(inheritedSlots)],
-            Warning = conflicting.Length == 0 ? "" : $"volume {copy.DisplayName} now uses Docker volume {copy.EngineName} on "
-                + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
+            Warning = conflicting.Length == 0
+                ? ""
+                : $"volume {copy.DisplayName} now uses Docker volume {copy.EngineName} on "
+                    + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
     }
 

@@ -66,7 +66,8 @@ public sealed class RegistryClient(
             var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             if (manifest.FirstImage is { Length: > 0 } digest)
             {
-                var response = await client.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.ManifestMediaTypes, token);
+                var response = await client.GetAsync(
+                    $"{image.Path}/manifests/{digest}", ImageManifest.ManifestMediaTypes, token);
                 manifest = ImageManifest.Read(response.Body, response.Type);
             }
             if (manifest.Config.Length == 0)
@@ -91,7 +92,8 @@ public sealed class RegistryClient(
 
     private async Task<RegistryImage> DownloadAsync(RegistrySession client, ImageName image, CancellationToken ct)
     {
-        var response = await client.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.ManifestMediaTypes, ct);
+        var response = await client.GetAsync(
+            $"{image.Path}/manifests/{image.Reference}", ImageManifest.ManifestMediaTypes, ct);
         var manifest = ImageManifest.Read(response.Body, response.Type);
         var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(response.Body, "sha256");
         if (DigestOf(response.Body, digest[..digest.IndexOf(':')]) != digest)

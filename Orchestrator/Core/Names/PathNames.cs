@@ -40,7 +40,8 @@ public static class PathNames
         return inner[prefix.Length..].Split('/')[0] == ".." ? null : inner[prefix.Length..];
     }
 
-    public static bool Overlap(string one, string other) => (RelativePath(one, other) ?? RelativePath(other, one)) is not null;
+    public static bool Overlap(string one, string other) =>
+        (RelativePath(one, other) ?? RelativePath(other, one)) is not null;
 
     public static int DepthOf(string name) => name == ProjectRoot ? 0 : name.Count('/');
 

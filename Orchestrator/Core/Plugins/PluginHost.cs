@@ -155,7 +155,8 @@ public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILo
                 ? kept
                 : new PluginRunner(
                     plugin, options, time, log,
-                    new($"{plugin.Name}.sock", _previousRunnerStops.GetValueOrDefault(plugin.Name, Task.CompletedTask)))),
+                    new($"{plugin.Name}.sock",
+                        _previousRunnerStops.GetValueOrDefault(plugin.Name, Task.CompletedTask)))),
         ]);
         old.Replaced.TrySetResult();
     }

@@ -185,7 +185,8 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         PluginManifest manifest, string fingerprint, PluginConnection connection, CancellationToken ct)
     {
         var body = StartRequestOf(manifest);
-        if (await ErrorOfAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } startError)
+        if (await ErrorOfAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct)
+            is { } startError)
             return $"it did not start: {startError}";
         var (session, started, failedProbes) = (new PluginSession(connection), _time.GetTimestamp(), 0);
         var lastFailure = _status.Report.Error is { Length: > 0 } error ? $"restarted because {error}" : "";

@@ -19,7 +19,8 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
     public async Task<NodeIdentity> RenewAsync(RunningNode member, JoinCommand command, CancellationToken ct)
     {
         var former = member.Identity.Current;
-        var isSameCluster = JoinToken.TryParse(command.JoinToken, out var token, out _) && former.Roots.Any(token.IsFor);
+        var isSameCluster = JoinToken.TryParse(command.JoinToken, out var token, out _)
+            && former.Roots.Any(token.IsFor);
         // A clone is a host whose identity another connected host also uses.
         var isDisconnectedWorker = member is { State.Manager: false, Agent.SessionFailure.IsClone: false };
         if (!isDisconnectedWorker || !(isSameCluster || HasExpired(former)))

@@ -13,7 +13,8 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
 
     /// <summary>The trusted CAs in this manager's snapshot.</summary>
-    private volatile string[] _storedRoots = store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
+    private volatile string[] _storedRoots =
+        store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
 
     /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
     public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_storedRoots);

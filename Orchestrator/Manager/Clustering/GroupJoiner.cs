@@ -69,7 +69,8 @@ internal sealed partial class GroupJoiner(
 
     /// <summary>Ends early if a retry is no longer needed, or can go to a new leader.</summary>
     private Task<WaitResult> BackOffAsync(int failures, Member? leader, CancellationToken ct) => WaitAsync(
-        status => IsJoinedOrRemoved(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct);
+        status => IsJoinedOrRemoved(status) || HasOtherLeader(status, leader),
+        Retry.Delay(failures, _random.Next()), ct);
 
     /// <summary>Whether a member that has the right address but no leader gets one within an election.</summary>
     private async Task<bool> RegainsLeaderAsync(CancellationToken ct) => IsListedAtOwnAddress(node.Status)
@@ -78,7 +79,8 @@ internal sealed partial class GroupJoiner(
         && IsJoined(node.Status);
 
     /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
-    private bool HasContact(MemberStatus status) => IsListedAtOwnAddress(status) || !status.Leader.IsNone || status.IsRemoved;
+    private bool HasContact(MemberStatus status) =>
+        IsListedAtOwnAddress(status) || !status.Leader.IsNone || status.IsRemoved;
 
     private bool IsJoinedOrRemoved(MemberStatus status) => IsJoined(status) || status.IsRemoved;
 

@@ -101,7 +101,8 @@ internal sealed class RouteHealth
         // During an update, a task does not become ready until its port is known.
         var listening = route.Port > 0 || !TargetPorts.NeedsDetection(_service.Spec) ? [] : ListeningPorts();
         if (listening.Length > 1)
-            return new(RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPortRemedy);
+            return new(
+                RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPortRemedy);
         if (_ready.Length > 0)
             return new(RouteDto.PortUnknown, "the image determines no port, and no task was seen listening on an "
                 + "address other than loopback", $"let the program listen on 0.0.0.0, or {SetPortRemedy}");

@@ -78,7 +78,9 @@ internal static class NodeLiveness
             else
                 overdue++;
             if (responsive > 1)
-                return heartbeats.MayBeIsolated ? heartbeats with { MayBeIsolated = false, ResumedAt = now } : heartbeats;
+                return heartbeats.MayBeIsolated
+                    ? heartbeats with { MayBeIsolated = false, ResumedAt = now }
+                    : heartbeats;
         }
         return heartbeats with { MayBeIsolated = heartbeats.MayBeIsolated || overdue > 1 };
     }
@@ -145,7 +147,8 @@ internal static class NodeLiveness
                 : heartbeats.ResumedAt + (time * FirstContactFactor) <= now;
         var joinedLater = node.Status.Since > heartbeats.StartedAt && !heartbeats.InitialNodes.Contains(node.Key);
         var waitingSince = joinedLater ? node.Status.Since : heartbeats.StartedAt;
-        return (waitingSince > heartbeats.ResumedAt ? waitingSince : heartbeats.ResumedAt) + (time * FirstContactFactor) <= now;
+        return (waitingSince > heartbeats.ResumedAt ? waitingSince : heartbeats.ResumedAt)
+            + (time * FirstContactFactor) <= now;
     }
 }
 

@@ -56,7 +56,8 @@ internal sealed class ResticSession(
         try
         {
             // A version check has no stall limit of its own.
-            var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.HeartbeatTimeout;
+            var stallLimit =
+                request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.HeartbeatTimeout;
             var program = ResticProgram.Find(searchPath);
             var process = new ResticProcess(program, request.Access, home, stallLimit, time);
             var repository = new ResticRepository(process, request, time);
@@ -212,7 +213,8 @@ internal sealed class ResticSession(
             await Task.Delay(ResticStreamRequest.HeartbeatInterval, time, stop);
             try
             {
-                await SendAsync(new ResticReport { BytesDone = _progress.BytesDone, BytesTotal = _progress.BytesTotal }, ct);
+                await SendAsync(
+                    new ResticReport { BytesDone = _progress.BytesDone, BytesTotal = _progress.BytesTotal }, ct);
             }
             catch (IOException)
             {

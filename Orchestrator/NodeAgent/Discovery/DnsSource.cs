@@ -19,7 +19,9 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
 
     public async Task<DiscoveredAddresses> ListAsync(CancellationToken ct)
     {
-        var targets = settings.Scheme == "dns" ? new DiscoveredAddresses(settings.Addresses) : await QuerySrvTargetsAsync(ct);
+        var targets = settings.Scheme == "dns"
+            ? new DiscoveredAddresses(settings.Addresses)
+            : await QuerySrvTargetsAsync(ct);
         var results = await Task.WhenAll(targets.Addresses.Select(target => TryResolveAsync(target, ct)));
         ImmutableArray<string> addresses =
             [.. results.SelectMany(result => result.Addresses).Distinct(StringComparer.Ordinal)];

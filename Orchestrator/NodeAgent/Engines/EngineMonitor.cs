@@ -139,7 +139,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             if (agent.Options.FormerNodeIds is { IsEmpty: false } former)
                 reported = reported with { Volumes = (reported.Volumes ?? new()) with { FormerNodeIds = former } };
             var generic = reported.Resources.Generic.Union(agent.Options.GenericResources);
-            return WithAgentSettings(reported, agent) with { Resources = reported.Resources with { Generic = [.. generic] } };
+            return WithAgentSettings(reported, agent)
+                with { Resources = reported.Resources with { Generic = [.. generic] } };
         }
         catch (RuntimeException e)
         {

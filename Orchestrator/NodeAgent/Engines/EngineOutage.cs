@@ -51,7 +51,8 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         if (task.Pod?.Ending is { } savedFinalStatus)
             return savedFinalStatus with
             {
-                Timestamp = now, Container = savedFinalStatus.Container ?? ended.Container, Containers = ended.Containers,
+                Timestamp = now, Container = savedFinalStatus.Container ?? ended.Container,
+                Containers = ended.Containers,
             };
         if (task.Assignment.Desired >= TaskState.Shutdown)
             return ended;

@@ -32,7 +32,8 @@ internal static class ProxyRules
     internal const string MeshPort = "8003";
     internal const string Listeners = $"{HttpPort}, {HttpsPort}, {MeshPort}";
 
-    private static readonly ImmutableArray<string> NftInTemporaryNamespace = ["unshare", "--net", "--", "nft", "-f", "-"];
+    private static readonly ImmutableArray<string> NftInTemporaryNamespace =
+        ["unshare", "--net", "--", "nft", "-f", "-"];
 
     /// <summary>The gateway's TCP ports on the host. The HTTPS port stays free if no domain uses TLS.</summary>
     internal static ImmutableArray<uint> GatewayPorts(NetworkView view)
@@ -88,7 +89,8 @@ internal static class ProxyRules
         programs.RunAsync("", NftInTemporaryNamespace, $$"""
             table inet probe {
               chain balance { type nat hook prerouting priority dstnat;
-                {{MeshRules(80, "ip", hasSocketMatch: true)}}{{(hasIpv6 ? MeshRules(80, "ip6", hasSocketMatch: true) : "")}}
+                {{MeshRules(80, "ip", hasSocketMatch: true)}}{{(hasIpv6
+                    ? MeshRules(80, "ip6", hasSocketMatch: true) : "")}}
               }
             }
 

@@ -324,7 +324,9 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         var mesh = Proxy.Mesh;
         var wanted = RouterState.Of(intent.View, intent.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
-        var before = _routerState is null ? await _router.ListLeftoversAsync(ct) : new RouterLeftovers([], _routerState.Routes);
+        var before = _routerState is null
+            ? await _router.ListLeftoversAsync(ct)
+            : new RouterLeftovers([], _routerState.Routes);
         // Routes to removed tasks stay while their nodes may still redirect open connections to other tasks.
         var redirected = wanted.KeepRoutesToRemovedTasks(before.Routes);
         var change = _routerState is null
@@ -351,7 +353,8 @@ internal sealed partial class NetworkReconciler : IDisposable
         await ResetStaleUdpFlowsAsync(intent.View, ct);
         var primaries = PrimaryRoutes.Moved(_conntrackView, intent.View);
         var mayHaveUnusedRoutes = fullCheck && redirected.Count > 0;
-        if (HaveTasksStoppedServing(intent.View) || primaries.Count > 0 || _flows.HasPendingResets || mayHaveUnusedRoutes)
+        if (HaveTasksStoppedServing(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
+            || mayHaveUnusedRoutes)
             await MoveClientsAsync(intent, state, redirected, primaries, ct);
         else
             _conntrackView = intent.View;
@@ -367,7 +370,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>A steady UDP sender would keep reaching a service name's (Kubernetes Service's) old target.</summary>
     private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
-        if (ReferenceEquals(_conntrackView?.Names, view.Names) && ReferenceEquals(_conntrackView.Services, view.Services))
+        if (ReferenceEquals(_conntrackView?.Names, view.Names)
+            && ReferenceEquals(_conntrackView.Services, view.Services))
             return;
         var changed = AddressesOf((_conntrackView ?? view).Names.Values
             .Where(old => _conntrackView is null || HasTargetChanged(old, view.Names.GetValueOrDefault(old.Id)))
@@ -396,8 +400,9 @@ internal sealed partial class NetworkReconciler : IDisposable
     private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
         (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
 
-    private bool HaveTasksStoppedServing(NetworkView view) => _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
-        view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
+    private bool HaveTasksStoppedServing(NetworkView view) =>
+        _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
+            view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
     /// <summary>Updates conntrack, so that clients without an established connection leave stopping tasks.</summary>
     /// <param name="redirected">addresses of removed tasks, whose routes are deleted with their last connection</param>

@@ -483,7 +483,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         if (_removed || desired.View.Self == 0)
             return;
         // The files show that an earlier daemon has left a router, whose addresses may have to change.
-        var applies = hostError.Length == 0 && (desired.NeedsRouter || _reconciler is not null || HasFilesOfEarlierDaemon());
+        var applies = hostError.Length == 0
+            && (desired.NeedsRouter || _reconciler is not null || HasFilesOfEarlierDaemon());
         if (applies)
             await ProgramKernelAsync(desired, fullCheck, ct);
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
@@ -507,7 +508,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _wakeMaintenance.Set();
     }
 
-    private bool HasFilesOfEarlierDaemon() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
+    private bool HasFilesOfEarlierDaemon() =>
+        File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
 
     private void PassToProxy(RoutedState routed)
     {

@@ -164,7 +164,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             if (result.IsSuccess is not { } isSuccess)
             {
                 // Report why the task does not become ready. A task that is ready or live keeps its status.
-                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded && ++unrunnableCount == probe.Timing.Retries)
+                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded
+                    && ++unrunnableCount == probe.Timing.Retries)
                     report(new ProbeChange(kind, $"the probe could not be run: {result.Reason}"));
                 continue;
             }

@@ -319,7 +319,10 @@ internal sealed class TaskFileStore(string root)
     [
         .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
         {
-            Content = file.Content with { Data = PluginSecretsOf(task).Find(file.Content.Id) ?? throw Missing(task, file) },
+            Content = file.Content with
+            {
+                Data = PluginSecretsOf(task).Find(file.Content.Id) ?? throw Missing(task, file)
+            },
         }),
     ];
 

@@ -15,7 +15,8 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// A bidirectional stream to one manager, on which the agent receives assignments, and sends statuses and heartbeats.
 /// Exclusive tasks (never two per slot) need a lease from the leader, without which the node fences (stops) them.
 /// </summary>
-internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan pingInterval)
+internal sealed class AgentSession(
+    AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan pingInterval)
 {
     /// <summary>From the connection to the manager's first frame.</summary>
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);

@@ -27,7 +27,8 @@ internal sealed partial class ExclusiveTaskFiles(string directory, ILogger log)
         var text = string.Concat(tasks
             .Where(task => !task.Status.State.IsTerminal()
                 && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels))
-            .Select(task => FormattableString.Invariant($"{task.Assignment.TaskId.Value} {task.StopGracePeriod.Ticks}\n"))
+            .Select(task =>
+                FormattableString.Invariant($"{task.Assignment.TaskId.Value} {task.StopGracePeriod.Ticks}\n"))
             .Order(StringComparer.Ordinal));
         if (text != _saved && ((text.Length == 0 && !File.Exists(_tasks)) || TryWrite(_tasks, text)))
             _saved = text;

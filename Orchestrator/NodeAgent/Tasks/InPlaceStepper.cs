@@ -146,7 +146,8 @@ internal static class InPlaceStepper
             return null;
         // A host or engine shutdown does not count as a restart.
         if (exited.Interruption is not null && !task.Unhealthy)
-            return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = finalStatus.Container })
+            return new Step.Report(Restarting(task, now)
+                .WithError(RestartingError) with { Container = finalStatus.Container })
             {
                 RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0),
             };

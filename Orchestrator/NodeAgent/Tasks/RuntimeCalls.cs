@@ -43,7 +43,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         {
             Step.Locate => await LocateAsync(task, ct),
             Step.Probe probe =>
-                ListeningPorts.AreListening(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null,
+                ListeningPorts.AreListening(probe.Container.Pid, probe.Ports, probe.OneIsEnough)
+                    ? probe.Container : null,
             ScanPorts scan => scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] },
             Step.Drain drain => FindOpenConnections(drain),
             _ => await ExecuteThrottledAsync(task, call, ct),
@@ -210,7 +211,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return await agent.Runtime.PrepareAsync(main with { Pod = role }, ct);
     }
 
-    private Task StartInPodAsync(Assignment task, StartPodContainer start, Action<string> notify, CancellationToken ct) =>
+    private Task StartInPodAsync(
+        Assignment task, StartPodContainer start, Action<string> notify, CancellationToken ct) =>
         task.Template.PodContainers().FirstOrDefault(item => item.Name == start.Name) is not { } podContainer
             ? agent.Runtime.StartAsync(start.ContainerId, ct)
             : WithNamedErrorsAsync(start.Name, async () =>
@@ -252,7 +254,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         if (task.IsPod && !suspend.Unhealthy)
             await _graceful.RunAsync(
-                task, (await _pods.ListAsync(task, ct)).Where(one => one.NameInPod != PodRole.Pause), task.StopGracePeriod, ct);
+                task, (await _pods.ListAsync(task, ct)).Where(one => one.NameInPod != PodRole.Pause),
+                task.StopGracePeriod, ct);
         else if (await agent.Runtime.InspectAsync(task.ContainerId, ct) is { } main)
             await _graceful.RunAsync(task, [main], task.StopGracePeriod, ct);
     }

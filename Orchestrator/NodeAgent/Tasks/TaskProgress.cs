@@ -118,7 +118,8 @@ public static class TaskProgress
                 task with { ContainerId = found?.ContainerId ?? task.ContainerId }, InspectResult.Of(found)),
             Step.Start => new TaskAndContainer(task with { Started = true }, InspectResult.Unknown),
             Step.Stop => new TaskAndContainer(task with { Stopped = true }, InspectResult.Unknown),
-            StartPodContainer start => new TaskAndContainer(PodProgress.Started(task, start.Name), InspectResult.Unknown),
+            StartPodContainer start =>
+                new TaskAndContainer(PodProgress.Started(task, start.Name), InspectResult.Unknown),
             RestartTask => new TaskAndContainer(InPlaceStepper.Restarted(task), InspectResult.Unknown),
             StopSidecar or SuspendTask => new TaskAndContainer(task, InspectResult.Unknown),
             Step.Remove => new TaskAndContainer(task, InspectResult.Absent),
@@ -129,7 +130,8 @@ public static class TaskProgress
     public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Seen = InspectResult.Unknown };
 
     /// <summary>Applies a failed call. A permanent error (a rejection) fails the task; others are retried.</summary>
-    public static TaskAndContainer ApplyFailure(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
+    public static TaskAndContainer ApplyFailure(
+        TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
             // A pod stops its other containers before it fails. NotFound is final, even if a dead container is listed.
@@ -144,7 +146,8 @@ public static class TaskProgress
             _ => ScheduleRetry(view, call, error, moment),
         };
 
-    private static TaskAndContainer ScheduleRetry(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
+    private static TaskAndContainer ScheduleRetry(
+        TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
     {
         var failures = view.Task.Failures + 1;
         var retryAt = moment.Now + RetryBackoff.Delay(failures, moment.Random);

@@ -79,7 +79,8 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         monitor.RequestRefresh();
     }
 
-    private async Task<bool> TryWriteIdentityAsync(IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)
+    private async Task<bool> TryWriteIdentityAsync(
+        IVolumeRuntime runtime, VolumeIdentityUpdate update, CancellationToken ct)
     {
         try
         {

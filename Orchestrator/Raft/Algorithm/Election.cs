@@ -23,7 +23,8 @@ internal sealed class Election(RaftState state)
     private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.SilentTicks >= 2 * state.Options.HeartbeatTicks;
 
     /// <summary>There is an active leader, so a vote request would only be disruptive.</summary>
-    public bool HasLeader => state.Role == RaftRole.Leader || (!state.Leader.IsNone && state.Timer.HasRecentLeaderContact);
+    public bool HasLeader =>
+        state.Role == RaftRole.Leader || (!state.Leader.IsNone && state.Timer.HasRecentLeaderContact);
 
     /// <param name="isHostUp">see <see cref="RaftCore.Tick(Predicate{MemberId})"/></param>
     public void Tick(Predicate<MemberId> isHostUp)

@@ -28,7 +28,8 @@ internal static class CutoverClaim
         swarm.ChangeServiceAsync(
             service.Id, spec => IsClaimed(service, spec) ? Claim(service, change(spec)) : throw ClaimLost(service), ct);
 
-    public static async Task<bool> IsClaimedAsync(this OldSwarmClient swarm, OldService service, CancellationToken ct) =>
+    public static async Task<bool> IsClaimedAsync(
+        this OldSwarmClient swarm, OldService service, CancellationToken ct) =>
         IsClaimed(service, await swarm.ReadSpecAsync(service.Id, ct));
 
     public static async Task RequireClaimsAsync(

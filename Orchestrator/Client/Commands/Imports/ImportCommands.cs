@@ -140,7 +140,8 @@ internal static class ImportCommands
         state = await import.ReadAsync(ct);
         foreach (var plan in plans)
             plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, checksPlacement: true, ct));
-        import.RequireAccepted(plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
+        import.RequireAccepted(
+            plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
         foreach (var group in plans)
         {
             // Tasks may have moved while the earlier groups were cut over.
@@ -151,7 +152,8 @@ internal static class ImportCommands
                 await new StackCutover(import, state.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
                 run.Error.WriteLine(
-                    $"To return to Swarm: swarmnet import rollback {import.SourceArguments} {string.Join(' ', plan.Units)}");
+                    $"To return to Swarm: swarmnet import rollback {import.SourceArguments} {
+                        string.Join(' ', plan.Units)}");
             }
         }
         return ExitCode.Ok;

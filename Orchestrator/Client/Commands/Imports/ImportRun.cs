@@ -89,9 +89,11 @@ internal sealed class ImportRun : IDisposable
         var unresolved = findings.Where(x => x.Blocks || (x.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
             .Distinct().ToList();
         if (unresolved.Count > 0)
-            throw new CliException(ExitCode.Conflict, message, string.Join('\n', unresolved), unresolved.Exists(x => x.Blocks)
-                ? "Remove the causes, then run the command again."
-                : $"To continue anyway, add: {AcceptFlag} {string.Join(',', unresolved.Select(x => x.Risk).Distinct())}");
+            throw new CliException(ExitCode.Conflict, message, string.Join('\n', unresolved),
+                unresolved.Exists(x => x.Blocks)
+                    ? "Remove the causes, then run the command again."
+                    : $"To continue anyway, add: {AcceptFlag} {
+                        string.Join(',', unresolved.Select(x => x.Risk).Distinct())}");
     }
 
     public void Log(string line)

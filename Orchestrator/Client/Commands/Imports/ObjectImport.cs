@@ -22,7 +22,8 @@ internal static class ObjectImport
         await import.Old.RemoveReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
         import.RequireAccepted(
             [
-                .. others, .. plan.Findings, .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
+                .. others, .. plan.Findings,
+                .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
                 .. await FindDifferingSecretsAsync(import, state, secretData, ct),
             ],
             "the import has open points, so nothing was changed");

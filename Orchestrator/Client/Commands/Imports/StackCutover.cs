@@ -46,7 +46,8 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
             // Hold is a constraint that no node meets, so Swarm stops the tasks.
-            await import.Old.ClaimAsync(move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
+            await import.Old.ClaimAsync(
+                move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {

@@ -40,7 +40,8 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         {
             var tasks = await import.Old.ReadTasksAsync(token);
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
-            return plan.SwarmnetLeftovers(cluster).Concat(plan.SwarmLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
+            return plan.SwarmnetLeftovers(cluster).Concat(plan.SwarmLeftovers(tasks, cluster.Engines))
+                .Select(x => x.Text);
         }, ct);
     }
 

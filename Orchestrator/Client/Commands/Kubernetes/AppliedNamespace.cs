@@ -97,7 +97,8 @@ internal sealed class AppliedNamespace
     /// <summary>Needed because each namespace is translated alone, without the claims of the others.</summary>
     public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> namespaces, IEnumerable<Manifest> applied)
     {
-        foreach (var volume in applied.Where(obj => namespaces.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
+        foreach (var volume in applied
+            .Where(obj => namespaces.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
             if (namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Step.Name).ToList() is [_, _, ..] users)
                 throw new CliException(ExitCode.Conflict,
                     $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
@@ -133,7 +134,8 @@ internal sealed class AppliedNamespace
     }
 
     /// <summary>Stores the objects last, so that a rerun of an interrupted command finds the same changes.</summary>
-    public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> namespaces, bool isDryRun, CancellationToken ct)
+    public static async Task DeployAsync(
+        IReadOnlyList<AppliedNamespace> namespaces, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
             [.. namespaces.Select(ns => ns.Step)], TextWriter.Null, namespaces.SelectMany(ns => ns.ConfigRequests()))

@@ -76,7 +76,8 @@ internal sealed class ApplySteps
 
     /// <summary>Workloads that are not targets, but would lose a volume or host path that they mount now.</summary>
     public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
-        .Where(spec => !IsTarget(spec.Labels) && MountSourcesOf(LiveService(spec.Name)!.Spec).Except(MountSourcesOf(spec)).Any());
+        .Where(spec => !IsTarget(spec.Labels)
+            && MountSourcesOf(LiveService(spec.Name)!.Spec).Except(MountSourcesOf(spec)).Any());
 
     /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
     public IEnumerable<string> MissingPolicies => _after.Invalid
@@ -140,8 +141,10 @@ internal sealed class ApplySteps
             ServiceNames = names,
             Backups = _after.Stack.Backups.RemoveAll(backup => !_targets.Contains(backup.Origin)),
             Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
-            Secrets = FilesToSend(_after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
-            Configs = FilesToSend(_after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
+            Secrets = FilesToSend(
+                _after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
+            Configs = FilesToSend(
+                _after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
         };
     }
 

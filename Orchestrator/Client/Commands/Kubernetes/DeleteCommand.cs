@@ -125,7 +125,8 @@ internal static class DeleteCommand
             run.Error.WriteLine($"No data of {name} was deleted.");
     }
 
-    private static async Task<string?> KeptVolumeNoteAsync(Invocation run, KubeName claim, bool isFound, CancellationToken ct)
+    private static async Task<string?> KeptVolumeNoteAsync(
+        Invocation run, KubeName claim, bool isFound, CancellationToken ct)
     {
         if ((await run.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name))
             return $"The data of {claim} is kept in volume {claim.Name}, and a new claim of that name gets it again. "

@@ -106,7 +106,8 @@ internal static class GetCommand
             "Namespace" or "ResourceQuota" => "namespace ls",
             _ => "get --help",
         };
-        throw CliException.Usage($"\"swarmnet get\" does not list {unsupported.Plural}", null, $"See: swarmnet {command}");
+        throw CliException.Usage(
+            $"\"swarmnet get\" does not list {unsupported.Plural}", null, $"See: swarmnet {command}");
     }
 
     private static JsonObject ToJson(IEnumerable<KubeRow> rows) => new()

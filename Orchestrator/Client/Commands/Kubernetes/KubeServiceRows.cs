@@ -53,7 +53,8 @@ internal static class KubeServiceRows
     private static KubeRow WithPorts(KubeRow row, string? address, KubePort[] ports, string? external)
     {
         address = address?.Split('/')[0];
-        var type = external is not null ? "ExternalName" : ports.Any(port => port.NodePort > 0) ? "NodePort" : "ClusterIP";
+        var type = external is not null ? "ExternalName"
+            : ports.Any(port => port.NodePort > 0) ? "NodePort" : "ClusterIP";
         return row with
         {
             Cells =
@@ -61,7 +62,8 @@ internal static class KubeServiceRows
                 ("TYPE", type), ("CLUSTER-IP", address ?? KubeRow.None),
                 ("EXTERNAL-IP", external ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
                 ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port)
-                    + (port.NodePort > 0 ? $":{KubeRow.Count(port.NodePort)}" : "") + $"/{port.Protocol.ToUpperInvariant()}"))),
+                    + (port.NodePort > 0 ? $":{KubeRow.Count(port.NodePort)}" : "")
+                    + $"/{port.Protocol.ToUpperInvariant()}"))),
             ],
             Spec = new()
             {

@@ -148,7 +148,8 @@ internal static class RolloutCommands
     }
 
     private static bool HaveSameTemplate(ServiceSpecDto earlier, ServiceSpecDto current) =>
-        SpecMerge.AreSame(WithoutIds(WithPodTemplateOf(earlier, current)), WithoutIds(WithPodTemplateOf(current, current)));
+        SpecMerge.AreSame(
+            WithoutIds(WithPodTemplateOf(earlier, current)), WithoutIds(WithPodTemplateOf(current, current)));
 
     private static ServiceSpecDto WithoutIds(ServiceSpecDto spec) => FileIds.Fill(
         spec, spec.SecretNames().ToDictionary(name => name, _ => "", StringComparer.Ordinal),

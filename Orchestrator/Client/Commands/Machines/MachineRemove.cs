@@ -8,7 +8,8 @@ namespace Orchestrator.Client.Commands.Machines;
 /// <summary>Checks all hosts, then removes one at a time: workers first, and the connected manager last.</summary>
 /// <param name="namedNodes">the nodes that the arguments name, by their SSH destination</param>
 internal sealed class MachineRemove(
-    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> namedNodes)
+    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster,
+    ILookup<SshAddress, NodeDto> namedNodes)
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(1);

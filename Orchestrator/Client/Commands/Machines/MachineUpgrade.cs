@@ -181,8 +181,11 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
             version ??= info.ServerVersion;
             if (await ProblemAsync(info, version) is { } problem)
                 return problem;
-            (healthyInvocation, healthySince) = (invocation, invocation == previous ? healthySince : clock.GetTimestamp());
-            return clock.GetElapsedTime(healthySince) >= minHealthy ? null : "the daemon keeps restarting or disconnecting";
+            (healthyInvocation, healthySince) =
+                (invocation, invocation == previous ? healthySince : clock.GetTimestamp());
+            return clock.GetElapsedTime(healthySince) >= minHealthy
+                ? null
+                : "the daemon keeps restarting or disconnecting";
         }, ct);
         return version!;
 

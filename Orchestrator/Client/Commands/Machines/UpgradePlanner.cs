@@ -21,7 +21,9 @@ internal sealed record UpgradePlan(Installation Installation, NodeDto? Node)
 
     public IEnumerable<string> Describe(MachineFacts facts) => new[]
     {
-        Installation.CopiesBinary ? $"replace {facts.BinaryPath}, and keep the old one as {facts.BinaryPath}.previous" : null,
+        Installation.CopiesBinary
+            ? $"replace {facts.BinaryPath}, and keep the old one as {facts.BinaryPath}.previous"
+            : null,
         Installation.Unit is not null ? $"write {facts.UnitPath}" : null,
         Installation.RestartsService ? "restart the service, and wait until the node is healthy" : null,
     }.OfType<string>().DefaultIfEmpty("nothing to do");

@@ -35,7 +35,8 @@ internal static class DecisionText
     private static void WriteEligible(TextWriter output, PlacementDecisionDto decision)
     {
         output.WriteLine();
-        output.WriteLine($"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
+        output.WriteLine(
+            $"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
             + (decision.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
         if (decision.Strategy == "usage")
             output.WriteLine(decision.TaskUsage is { } used

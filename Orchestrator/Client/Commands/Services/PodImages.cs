@@ -29,8 +29,10 @@ internal static class PodImages
             var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
             if (resolveMode == ImageFlags.Changed && !isNewTag)
                 container.Image = old; // the same tag keeps its pinned digest
-            var shouldPin = await ImagePinning.ShouldResolveAsync(run, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
-            var registryAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
+            var shouldPin =
+                await ImagePinning.ShouldResolveAsync(run, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
+            var registryAuth =
+                RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
             if (shouldPin)
                 await ImagePinning.PinAsync(run, wrapper, hasImageChanged, registryAuth, isNewTag ? null : old, ct);
         }

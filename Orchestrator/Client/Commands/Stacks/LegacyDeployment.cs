@@ -28,7 +28,9 @@ internal static class LegacyDeployment
             if (!ns.IsNew)
                 step = await CompareAsync(ns.Run, step, ns.Steps, ct);
             var warnings = step.Change?.Warnings ?? step.Placement?.Warnings ?? [];
-            return step.IsSent ? step with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, step, ct)] } : step;
+            return step.IsSent
+                ? step with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, step, ct)] }
+                : step;
         });
 
     /// <summary>A service that conflicts is retried after the others, and again after pruning.</summary>

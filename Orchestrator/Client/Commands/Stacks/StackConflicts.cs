@@ -34,7 +34,8 @@ internal static class StackConflicts
             .Any(old => PersistentMounts(step.Wanted).Contains(old with { IsNamed = !old.IsNamed }))
         select step.Wanted;
 
-    private static IEnumerable<(string? Container, string? Target, bool IsNamed)> PersistentMounts(ServiceSpecDto spec) =>
+    private static IEnumerable<(string? Container, string? Target, bool IsNamed)> PersistentMounts(
+        ServiceSpecDto spec) =>
         from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => (item.Name, item.ContainerSpec))
             .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
         from mount in container.ContainerSpec?.Mounts ?? []

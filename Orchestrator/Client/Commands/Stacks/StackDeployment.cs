@@ -103,7 +103,8 @@ internal sealed class StackDeployment
             foreach (var verb in (string[])["create", "update"])
                 if ((await ApiInvocation.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
                     throw;
-            ApiInvocation.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
+            ApiInvocation.Error.WriteLine(
+                "Warning: your roles do not allow this deployment, so it was only partly validated.");
             return null;
         }
     }
@@ -134,7 +135,8 @@ internal sealed class StackDeployment
                 FileRequests.WarnNotRemoved(request.Run, $"{kind} {request.Name}", result.Error?.Message);
         }
         ServiceUpdateCalls.Warn(ApiInvocation, [.. warnings.Union(plan.Warnings ?? [])]);
-        AnnounceDeferred(ApiInvocation, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
+        AnnounceDeferred(
+            ApiInvocation, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
         return true;
 
         Task<DeploymentPlanDto?> SubmitAsync() =>

@@ -218,7 +218,8 @@ internal sealed class StackRequests
         var spec = step.Wanted;
         // A rotation updates every service that uses the secret or config, even one that is about to drop it.
         var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
-            EarlierRequests("rotate secret", x.SecretNames()).Concat(EarlierRequests("rotate config", x.ConfigNames())));
+            EarlierRequests("rotate secret", x.SecretNames())
+                .Concat(EarlierRequests("rotate config", x.ConfigNames())));
         var line = step.Before is null
             ? $"Creating service {step.Name}"
             : $"Updating service {step.Name} (id: {step.Before.Id})";
@@ -243,7 +244,8 @@ internal sealed class StackRequests
 
     private IEnumerable<StackRequest> Prerequisites(ServiceStep step) =>
     [
-        .. EarlierRequests("create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
+        .. EarlierRequests(
+            "create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
         .. EarlierRequests("create secret", step.Wanted.SecretNames()),
         .. EarlierRequests("create config", step.Wanted.ConfigNames()),
         // A service is sent after the jobs that it waits for, or their previous runs would count as the new ones.

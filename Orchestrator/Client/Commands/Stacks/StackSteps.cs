@@ -131,7 +131,8 @@ internal sealed record StackSteps
         bool IsInStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
-        ImmutableArray<TaskFileDto> PrunedFiles(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
+        ImmutableArray<TaskFileDto> PrunedFiles(
+            ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
         [
             .. existing.Where(file => plan.IsFromManifests && IsInStack(file.Spec.Labels)
                     && StackNames.OriginOf(file.Spec.Labels) is not null)

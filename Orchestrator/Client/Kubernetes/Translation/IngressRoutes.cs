@@ -57,7 +57,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var path = rule["path"].Text ?? "/";
         if (rule["pathType"].Text == "Exact")
             rule["pathType"].Warn("Exact is served as a prefix, so the paths below it are routed too");
-        (string Suffix, string Target)[] prefixStrippingPatterns = [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
+        (string Suffix, string Target)[] prefixStrippingPatterns =
+            [("(/|$)(.*)", "/$2"), ("/?(.*)", "/$1"), ("/(.*)", "/$1")];
         foreach (var (suffix, target) in prefixStrippingPatterns)
             if (path.EndsWith(suffix, StringComparison.Ordinal) && rewrite.Text == target)
                 return (path[..^suffix.Length].TrimEnd('/'), true);

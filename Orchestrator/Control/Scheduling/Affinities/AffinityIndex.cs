@@ -182,7 +182,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     {
         if (!_nodesByTask.TryGetValue(affinity.Text, out var found))
             found = ([.. state.Tasks.Values
-                .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && MatchesTask(affinity, task))
+                .Where(task => task.NodeId is not null && task.Status.State.HoldsResources()
+                    && MatchesTask(affinity, task))
                 .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>()], 0);
         for (; found.Seen < placed.Count; found.Seen++)
             if (state.SpecOf(placed[found.Seen].Task).Namespace == state.Scope

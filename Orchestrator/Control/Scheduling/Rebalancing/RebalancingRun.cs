@@ -261,5 +261,6 @@ internal sealed class RebalancingRun
         _table.Journal.Add(candidate.Index);
     }
 
-    private sealed record FoundMove(Candidate Target, TaskGrant? Grant, string Reason, LoadMove Load, bool DependsOnLoad);
+    private sealed record FoundMove(
+        Candidate Target, TaskGrant? Grant, string Reason, LoadMove Load, bool DependsOnLoad);
 }

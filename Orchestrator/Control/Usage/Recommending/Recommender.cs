@@ -92,7 +92,8 @@ public static class Recommender
                 + $"again after the limit is raised."));
             reservation = Math.Max(reservation, current.Reservation);
             // The limit that was reached may have been raised since.
-            wantedLimit = Math.Max(reservation, used.PeakCpu * 1e9 >= NearLimitRatio * current.Limit ? 2 * current.Limit : 0);
+            wantedLimit = Math.Max(
+                reservation, used.PeakCpu * 1e9 >= NearLimitRatio * current.Limit ? 2 * current.Limit : 0);
         }
         if (current.Limit == 0)
             return new(reservation, 0);

@@ -134,7 +134,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return Wait(idle, reason);
         if (ValidationError() is { } error)
             return Fail(error);
-        var stop = VolumeHolds.Stop(state, _volumeChanges, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
+        var stop =
+            VolumeHolds.Stop(state, _volumeChanges, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
         if (stop.Waiting is { } blocker)
             return Wait(idle, blocker);
         var stopping = WithPhase(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
@@ -205,7 +206,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private MoveDecision AwaitStart()
     {
-        var copies = move.Volumes.Select(name => _volumeChanges.ActiveOn(name, move.Target!.Value)).OfType<Volume>().ToArray();
+        var copies = move.Volumes.Select(name => _volumeChanges.ActiveOn(name, move.Target!.Value))
+            .OfType<Volume>().ToArray();
         var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values)
             .FirstOrDefault(task => IsYetToStart(task) && MountsAny(task, copies));
         if (late is null)
@@ -226,7 +228,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision Interrupt(string reason)
     {
         var isPreparing = move.Phase == VolumeMovePhase.Preparing;
-        if (move.Attempts >= MaxAttempts || move.Stops >= MaxDowntimes || (isPreparing && TimeInPhase > ReconnectTimeout))
+        if (move.Attempts >= MaxAttempts || move.Stops >= MaxDowntimes
+            || (isPreparing && TimeInPhase > ReconnectTimeout))
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)
             return MoveDecision.Nothing; // already recorded

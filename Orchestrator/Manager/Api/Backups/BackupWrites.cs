@@ -78,7 +78,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     private void RequireCanStore(BackupPolicy? old)
     {
-        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPoliciesPerNamespace)
+        if (old is null
+            && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPoliciesPerNamespace)
             throw ApiException.Conflict($"the limit of {MaxPoliciesPerNamespace} backup policies is reached");
         if (old is not null && old.Namespace != _ns)
             throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
@@ -101,7 +102,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (acceptsData)
             ClusterFormat.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
-        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == BackupName).ToArray();
+        var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == BackupName)
+            .ToArray();
         if (volumes.Length == 0)
             throw VolumeRefusals.NotFound(name);
         return [.. volumes.Select(volume => PendingRun(volume) ?? NewRun(volume))];

@@ -76,7 +76,8 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             mayExist = true;
             var created = await EngineContainers.CreateAsync(http, context, engine, body, CancellationToken.None);
             view.Clients.CacheNode(created.Text("Id"), engine);
-            await TryChangeReservationAsync(reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
+            await TryChangeReservationAsync(
+                reserved => Change.Update(reserved with { ContainerId = created.Text("Id") }));
             return created;
         }
         catch (Exception e) when (e is ApiException or OperationCanceledException)

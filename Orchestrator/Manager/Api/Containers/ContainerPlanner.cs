@@ -77,7 +77,8 @@ internal sealed class ContainerPlanner(
     private List<Requirement> RequirementsOf(StateSnapshot state, StandaloneContainer? predecessor)
     {
         List<Requirement> requirements =
-            [.. request.Dependencies.Select(SameNodeAsContainer), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+            [.. request.Dependencies.Select(SameNodeAsContainer),
+                .. request.Networks.SelectMany(name => OnNetwork(state, name))];
         if (WithImage(state) is { } image)
             requirements.Add(image);
         foreach (var volume in request.Volumes)

@@ -85,7 +85,8 @@ internal sealed class ContainerRequest
     public static IEnumerable<string> NetworkNames(JsonNode body) =>
         EndpointsOf(body).Members().Select(endpoint => endpoint.Key)
             .Prepend(body.Field("HostConfig").Text("NetworkMode"))
-            .Where(name => name is not ("" or "default") && !name.StartsWith(ContainerModePrefix, StringComparison.Ordinal))
+            .Where(name => name is not ("" or "default")
+                && !name.StartsWith(ContainerModePrefix, StringComparison.Ordinal))
             .Distinct();
 
     /// <summary>The message is Docker's.</summary>

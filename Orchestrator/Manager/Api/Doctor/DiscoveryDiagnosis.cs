@@ -50,7 +50,8 @@ internal static class DiscoveryDiagnosis
                 "its entry expires, and other nodes cannot discover it",
                 "check that the store runs, and that the credentials in --discovery-opt allow writes");
         if (facts.LeaderSearchProblem.Length > 0)
-            yield return new Finding(Severity.Error, Check, $"this node cannot find the leader: {facts.LeaderSearchProblem}",
+            yield return new Finding(Severity.Error, Check,
+                $"this node cannot find the leader: {facts.LeaderSearchProblem}",
                 "its tasks keep running, but it receives no changes",
                 $"check that a quorum of managers runs, and that {facts.Url} lists their addresses");
     }

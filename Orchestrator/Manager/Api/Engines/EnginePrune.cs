@@ -98,7 +98,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Select(container => container.Text("ImageID")).ToHashSet();
-        var unused = selected.Where(image => usedByCluster.UseOf(image) is null && !usedImageIds.Contains(image.Text("Id"))
+        var unused = selected.Where(image => usedByCluster.UseOf(image) is null
+            && !usedImageIds.Contains(image.Text("Id"))
             && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels")))
             .ToArray();
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
@@ -148,7 +149,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     private PruneFilter FilterOf(params string[] keys) =>
         new(ListFilters.Of(http, ["label", "label!", EngineFilters.Node, .. keys]), context.Time.GetUtcNow());
 
-    private static bool BooleanFilter(HttpContext http, string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
+    private static bool BooleanFilter(
+        HttpContext http, string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
     {
         [] => byDefault,
         ["1"] => true,

@@ -31,9 +31,11 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 
     /// <summary>On a containerd worker the tag time is that of the copying, so the build time is used.</summary>
     public bool IsNewerThan(EngineImage other) =>
-        (UsesContainerd && !IsOnManager ? TicksOf(Image.Text("Created")) : BuiltOrTaggedTicks) > other.BuiltOrTaggedTicks;
+        (UsesContainerd && !IsOnManager ? TicksOf(Image.Text("Created")) : BuiltOrTaggedTicks)
+        > other.BuiltOrTaggedTicks;
 
-    private IEnumerable<string> Content() => ComparedFields.Select(name => Image.Field("Config").Field(name)?.ToJsonString())
+    private IEnumerable<string> Content() => ComparedFields
+        .Select(name => Image.Field("Config").Field(name)?.ToJsonString())
         .Select(json => json is null or "\"\"" or "[]" or "{}" ? "" : json)
         .Concat(Image.Field("RootFS").Texts("Layers"));
 
@@ -117,7 +119,8 @@ internal static class ImageCopies
 
     /// <summary>Sends a request whose response is a stream of progress messages, and waits for its end.</summary>
     /// <returns>null when it succeeded</returns>
-    public static Task<string?> SendAndReadErrorAsync(NodeEngine engine, HttpRequestMessage request, CancellationToken ct) =>
+    public static Task<string?> SendAndReadErrorAsync(
+        NodeEngine engine, HttpRequestMessage request, CancellationToken ct) =>
         SendAndReadErrorAsync(engine, request, _ => { }, ct);
 
     private static async Task<string?> SendAndReadErrorAsync(

@@ -30,7 +30,8 @@ internal static class RouteMapper
             // The first problem that breaks the route wins. Any other problem of the gateway becomes a warning then.
             var problem = new[] { gatewayProblem, health.OfBackend(route), health.OfCertificate(route) }
                 .FirstOrDefault(found => found is { IsServed: false }) ?? gatewayProblem;
-            string[] extraWarnings = gatewayProblem is not null && gatewayProblem != problem ? [gatewayProblem.Message] : [];
+            string[] extraWarnings =
+                gatewayProblem is not null && gatewayProblem != problem ? [gatewayProblem.Message] : [];
             return new RouteDto
             {
                 Host = route.Host,

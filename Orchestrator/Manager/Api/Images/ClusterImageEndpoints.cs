@@ -45,7 +45,8 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var seesAll = manager.Caller.Has(new Permission(Verb.Read, "image"), Namespaces.All);
         var state = seesAll ? manager.State.Unscoped : manager.State;
-        var needed = ImageCatalog.NeededImages(state).Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        var needed = ImageCatalog.NeededImages(state).Select(PushedReference.InEngine)
+            .ToHashSet(StringComparer.Ordinal);
         IReadOnlyList<PushedImageDto> images =
         [
             .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)

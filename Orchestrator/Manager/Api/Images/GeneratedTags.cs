@@ -100,8 +100,9 @@ internal static class GeneratedTags
     {
         return !HasDeployed(state) && HasDeployed(state.Unscoped);
 
-        bool HasDeployed(StateSnapshot view) => view.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)
-            && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
+        bool HasDeployed(StateSnapshot view) =>
+            view.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)
+                && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
     }
 
     /// <summary>A service also has the access of the services whose network or volumes it shares.</summary>

@@ -150,7 +150,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (PredefinedNetworks.NameOf(name) is { } predefined)
             throw ApiException.Forbidden(
                 $"{predefined} is a pre-defined network and cannot be removed", ErrorCodes.PredefinedNetwork);
-        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && !await BacksClusterNetworkAsync(host, name, http))
+        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name)
+            && !await BacksClusterNetworkAsync(host, name, http))
         {
             await host.ForwardAsync(http);
             return;

@@ -14,7 +14,8 @@ internal static class PluginDiagnosis
         ApiContext context, ManagerContext? manager, CancellationToken ct)
     {
         // Local plugins serve this node's --discovery. Supervised ones are cluster-wide: a manager checks them below.
-        var local = (context.Plugins?.Local ?? []).AddRange(manager is null ? context.Plugins?.ClusterPlugins ?? [] : []);
+        var local = (context.Plugins?.Local ?? [])
+            .AddRange(manager is null ? context.Plugins?.ClusterPlugins ?? [] : []);
         var findings = local.Select(report => Problem(report, "this node", "it cannot do its work on this node")
             ?? new Finding(Severity.Ok, Check, $"plugin {report.Name} is running on this node"));
         if (manager?.State is not { } state)

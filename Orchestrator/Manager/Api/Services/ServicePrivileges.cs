@@ -74,7 +74,8 @@ internal static class ServicePrivileges
         var old = state.Service(next.Id);
         changes = WithGuard(changes, AccountGuard(state, old, next));
         var isChecked = !manager.Caller.Has(SkipChecks);
-        var callerRestrictions = isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var callerRestrictions =
+            isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
         // Once access control is set up, even the write of an unchecked caller must not give a sharer new access.
         var hasChecks = isChecked || state.Access is not null;
@@ -114,7 +115,9 @@ internal static class ServicePrivileges
         var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
         if (gainsAccess)
             RequireTrustedSharers(manager.Caller, state, next);
-        return gainsAccess || (callerRestrictions != HostRestrictions.None && AddsSource(old, next)) ? Change.Update(access) : null;
+        return gainsAccess || (callerRestrictions != HostRestrictions.None && AddsSource(old, next))
+            ? Change.Update(access)
+            : null;
     }
 
     /// <returns>a precondition that the service account stays unchanged; null without an account</returns>

@@ -144,7 +144,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             && !SpecReferences.FilesOf(spec).Any(file => _restoredFiles.Contains(file.Id)))
             return;
         AddCreateOrUpdate(StackChangeDto.Service, spec.Name, current);
-        foreach (var source in Pruning.WritableSourcesOf(current?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
+        foreach (var source in Pruning.WritableSourcesOf(current?.Spec)
+            .Except(spec.Template.AllMounts().Select(SourceOf)))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
     }

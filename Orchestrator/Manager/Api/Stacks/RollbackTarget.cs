@@ -22,7 +22,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     [
         .. revision.Services.SelectMany(service => new[] { service.Spec, state.ServiceNamed(service.Spec.Name)?.Spec })
             .OfType<ServiceSpec>().SelectMany(spec => ServiceOptions.DependsOn.Of(spec))
-            .Where(dependency => dependency.Condition == StartCondition.Completed).Select(dependency => dependency.Service),
+            .Where(dependency => dependency.Condition == StartCondition.Completed)
+            .Select(dependency => dependency.Service),
     ];
 
     public static string KindOf(RecordedFile file) => file.IsSecret ? StackChangeDto.Secret : StackChangeDto.Config;
@@ -108,7 +109,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         if (kept.Length == awaited.Length)
             return spec.Labels;
         var label = ServiceOptions.DependsOn.Label;
-        var text = string.Join(',', kept.Select(dependency => $"{dependency.Service}:{StartOrder.NameOf(dependency.Condition)}"));
+        var text = string.Join(
+            ',', kept.Select(dependency => $"{dependency.Service}:{StartOrder.NameOf(dependency.Condition)}"));
         return kept.IsEmpty ? spec.Labels.Remove(label) : spec.Labels.SetItem(label, text);
 
         bool HasCompleted(string name) =>

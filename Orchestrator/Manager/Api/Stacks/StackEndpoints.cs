@@ -25,7 +25,8 @@ internal sealed class StackEndpoints(ApiContext context)
         routes.MapGet($"{Path}/deployment", ShowDeploymentAsync).Requires(Verb.Read, "service");
         routes.MapGet($"{Path}/images", ListImagesAsync).Requires(Verb.Read, "service");
         routes.MapPost($"{Path}/rollback", RollBackAsync).Requires(Verb.Rollback, "service");
-        routes.MapPost($"{Path}/begin", http => BeginOrFinishRevisionAsync(http, begins: true)).Requires(Verb.Update, "service");
+        routes.MapPost($"{Path}/begin", http => BeginOrFinishRevisionAsync(http, begins: true))
+            .Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/finish", http => BeginOrFinishRevisionAsync(http, begins: false))
             .Requires(Verb.Update, "service");
         routes.MapPost($"{Path}/plan-rollback", PlanAsync).OnlyReads().Requires(Verb.Rollback, "service");

@@ -99,7 +99,8 @@ internal static class TaskTargets
         var services = state.ServiceNamed(baseName) is { } named
             && named.Spec.Template.Container.Hostname.EndsWith(OrdinalSuffix, StringComparison.Ordinal)
             ? [named]
-            : state.Services.Values.Where(one => one.Spec.Template.Container.Hostname == baseName + OrdinalSuffix).ToList();
+            : state.Services.Values.Where(one => one.Spec.Template.Container.Hostname == baseName + OrdinalSuffix)
+                .ToList();
         return services switch
         {
             [] => null,

@@ -112,7 +112,9 @@ internal sealed partial class AcmeWork(
         using var accountKey = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
         var client = await OpenAsync(connection, accountKey, ct);
         await RegisterAsync(client, ct);
-        await (cert.Order is { } order ? CompleteOrderAsync(client, cert, order, ct) : StartOrderAsync(client, cert, ct));
+        await (cert.Order is { } order
+            ? CompleteOrderAsync(client, cert, order, ct)
+            : StartOrderAsync(client, cert, ct));
     }
 
     /// <summary>The external ACME client lego solves DNS-01 challenges. Other hosts use HTTP-01.</summary>
@@ -151,7 +153,8 @@ internal sealed partial class AcmeWork(
     private Task<bool> StoreAsync(
         AcmeClient client, DomainCertificate cert, AcmeOrder? order, string key, string chain, CancellationToken ct)
     {
-        var issued = ValidateChain(cert.Host, key, chain) with { RenewalCheckAt = client.HasRenewalInfo ? context.Now : null };
+        var issued = ValidateChain(cert.Host, key, chain)
+            with { RenewalCheckAt = client.HasRenewalInfo ? context.Now : null };
         // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
         return UpdateAsync(cert.Host, stored =>
             (stored.Order == order || (stored.Order is null && stored.Current == cert.Current))

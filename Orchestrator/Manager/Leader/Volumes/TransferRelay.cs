@@ -92,7 +92,8 @@ internal sealed class TransferRelay : IAsyncDisposable
         return last;
     }
 
-    private Task PumpAsync(Peer from, Peer to, Action<VolumeTransferFrame> report) => RunOrFailAsync(from.End, async () =>
+    private Task PumpAsync(
+        Peer from, Peer to, Action<VolumeTransferFrame> report) => RunOrFailAsync(from.End, async () =>
     {
         for (var isDone = false; !isDone;)
         {

@@ -50,7 +50,8 @@ internal readonly record struct ProbeState(int Tries, DateTimeOffset NextTry)
     {
         DeliveryReason.Next or DeliveryReason.Probe when result.IsAccepted => default,
         // Without a probe to send, the blocking event itself is retried on the probes' schedule.
-        DeliveryReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
+        DeliveryReason.Next when result.IsOutage =>
+            Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
         DeliveryReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
         DeliveryReason.Probe => Failed(now),
         DeliveryReason.Aside or DeliveryReason.Again => this with { FollowsRejection = false },

@@ -64,7 +64,8 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
 
     /// <summary>False after the timeout, and if the clock was set back.</summary>
-    private bool IsActive(DateTimeOffset now) => Since <= now && now < Since + (HasNewOwner ? StartTimeout : NewOwnerTimeout);
+    private bool IsActive(DateTimeOffset now) =>
+        Since <= now && now < Since + (HasNewOwner ? StartTimeout : NewOwnerTimeout);
 
     private static IEnumerable<RouteMove> MovesOf(RouteTable before, IEnumerable<string> changed, StateSnapshot state)
     {

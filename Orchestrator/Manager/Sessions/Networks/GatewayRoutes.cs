@@ -118,7 +118,8 @@ internal sealed record GatewayRoutes
         return Settings is not null && Canonical.Same(Settings, settings) ? this : this with { Settings = settings };
     }
 
-    private IEnumerable<string> ServicesUsing(string input) => ServicesByInput.StartingWith(input).Select(pair => pair.Value);
+    private IEnumerable<string> ServicesUsing(string input) =>
+        ServicesByInput.StartingWith(input).Select(pair => pair.Value);
 
     private static string HostKey(string host) => $"host {host} ";
 

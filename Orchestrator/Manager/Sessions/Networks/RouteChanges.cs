@@ -27,11 +27,13 @@ internal sealed class RouteChanges
             _services.UnionWith(RemovalOrder.Waiting(after));
         // When an HTTP route moves, its former owner serves it until the new owner is ready.
         if (_services.Count > 0)
-            _services.UnionWith(RouteClaims.ServicesWithPrefix(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
+            _services.UnionWith(
+                RouteClaims.ServicesWithPrefix(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
         // Old tasks are served under their earlier paths, which an update of another service may take over.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
-            _services.UnionWith(RouteClaims.ServicesWithPrefix(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
+            _services.UnionWith(
+                RouteClaims.ServicesWithPrefix(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
         // Services whose allow-list, authentication server or error pages changed through another object.
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));

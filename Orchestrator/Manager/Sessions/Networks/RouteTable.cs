@@ -27,7 +27,8 @@ internal sealed record RouteTable
     public SortedMap<DomainHandover> Handovers { get; private init; } = SortedMap<DomainHandover>.Empty;
 
     /// <summary>The networks that each node's tasks are on, by node ID.</summary>
-    private SortedMap<ImmutableArray<NetworkId>> NetworksByNode { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
+    private SortedMap<ImmutableArray<NetworkId>> NetworksByNode { get; init; } =
+        SortedMap<ImmutableArray<NetworkId>>.Empty;
 
     /// <summary>Sent to every node, because standalone containers may join these networks anywhere.</summary>
     private ImmutableArray<NetworkId> Attachable { get; init; } = [];
@@ -56,7 +57,8 @@ internal sealed record RouteTable
         changes.AddServices(Handovers.Keys); // a handover can end without a change to its service
         var handovers = now is null ? Empty.Handovers : DomainHandover.After(this, changes.Services, state, now.Value);
         var services = Update(Routes.Services, changes.Services, id => handovers.TryGetValue(id, out var handover)
-            ? ServiceRoutes.DuringHandover(handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
+            ? ServiceRoutes.DuringHandover(
+                handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
             : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id)));
         var routes = new Routes
         {
@@ -121,7 +123,8 @@ internal sealed record RouteTable
         return index.ToImmutable();
     }
 
-    private SortedMap<ImmutableArray<NetworkId>> NetworksByNodeAfter(StateSnapshot state, IReadOnlyCollection<string> nodes)
+    private SortedMap<ImmutableArray<NetworkId>> NetworksByNodeAfter(
+        StateSnapshot state, IReadOnlyCollection<string> nodes)
     {
         if (nodes.Count == 0)
             return NetworksByNode;

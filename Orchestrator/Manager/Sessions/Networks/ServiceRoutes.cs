@@ -96,7 +96,8 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>As <see cref="Of"/>, while a domain moves between two services.</summary>
-    public static ServiceRoutes DuringHandover(DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
+    public static ServiceRoutes DuringHandover(
+        DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
         if (!handover.HasNewOwner) // no new owner yet
@@ -141,7 +142,8 @@ internal sealed record ServiceRoutes
         return this with
         {
             Service = row with { Http = http },
-            Tasks = http.Routes.IsEmpty ? Tasks : ReuseUnchanged(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
+            Tasks =
+                http.Routes.IsEmpty ? Tasks : ReuseUnchanged(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
             IsClusterWide = true,
             Certificates = before.Certificates,
             Inputs = before.Inputs,

@@ -57,7 +57,8 @@ internal static class VolumeIdentities
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
             var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
-            var isNewerThanState = storedCopy is null || storedCopy.Generation < identity.Generation || successor is not null;
+            var isNewerThanState =
+                storedCopy is null || storedCopy.Generation < identity.Generation || successor is not null;
             return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
         }
     }

@@ -226,7 +226,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
     {
         var (meter, summary) = (restic.Meter, new ResticLine());
-        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source], JsonLineReader(line =>
+        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source],
+            JsonLineReader(line =>
         {
             if (line.MessageType == "summary")
                 summary = line;

@@ -67,7 +67,8 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     }
 
     /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
-    internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.ReadUInt16(query.Message.Span, 0), query.Name));
+    internal bool HasSent(DnsQuery query) =>
+        _sent.ContainsKey((DnsQuery.ReadUInt16(query.Message.Span, 0), query.Name));
 
     /// <summary>Queries the servers one after another without waiting for timeouts.</summary>
     /// <returns>the first NOERROR or NXDOMAIN reply; otherwise the last error reply, or SERVFAIL</returns>

@@ -104,5 +104,6 @@ internal sealed record DnsQuery
         return labels.Any(label => label.Contains('.')) ? "" : string.Join('.', labels).ToLowerInvariant();
     }
 
-    internal static int ReadUInt16(ReadOnlySpan<byte> bytes, int at) => BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
+    internal static int ReadUInt16(ReadOnlySpan<byte> bytes, int at) =>
+        BinaryPrimitives.ReadUInt16BigEndian(bytes[at..]);
 }

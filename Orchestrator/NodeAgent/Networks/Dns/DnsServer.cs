@@ -6,7 +6,8 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>The tasks' DNS server: resolves cluster names, and forwards other queries upstream.</summary>
 internal sealed class DnsServer(
-    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork inFlight, Randomness random, TimeProvider time)
+    Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork inFlight, Randomness random,
+    TimeProvider time)
 {
     private const int MaxQueryBytes = 4096;
 

@@ -124,7 +124,8 @@ internal static class DnsTables
         // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
         foreach (var ips in unreadyIps)
             if (names[ips.Key] is { V4: [], V6: [] } empty)
-                names[ips.Key] = ToDnsAddresses(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
+                names[ips.Key] =
+                    ToDnsAddresses(ips, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
         return names;
     }
 
@@ -162,7 +163,9 @@ internal static class DnsTables
         var isVirtual = endpoint.Address.Length > 0; // Docker's endpoint mode vip, as opposed to dnsrr
         var isUnready = isVirtual && !tasks.Any(pair => pair.Task.Serves);
         var vip = new NetworkAddress { Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6 };
-        var addresses = isVirtual ? ToDnsAddresses(isUnready ? [] : [vip], network, isVirtual: true) : ToDnsAddresses(taskIps, network);
+        var addresses = isVirtual
+            ? ToDnsAddresses(isUnready ? [] : [vip], network, isVirtual: true)
+            : ToDnsAddresses(taskIps, network);
         foreach (var name in endpoint.Aliases.Prepend(service.Name).Select(name => name.ToLowerInvariant()).Distinct())
         {
             Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
@@ -170,7 +173,8 @@ internal static class DnsTables
                 unreadyIps.Add((name, vip));
             Merge(names, $"tasks.{name}", ToDnsAddresses(taskIps, network));
             if (endpoint.PrimaryAddress is { } primary)
-                Merge(names, $"primary.{name}", ToDnsAddresses([primary], network, isVirtual: true) with { IsService = true });
+                Merge(names, $"primary.{name}",
+                    ToDnsAddresses([primary], network, isVirtual: true) with { IsService = true });
         }
     }
 

@@ -75,7 +75,8 @@ internal sealed record LocalPortPlan(
     /// may use them. New ones start at a hash, so that they are the same after a restart where possible.</summary>
     private ImmutableDictionary<IPAddress, IPAddress> AssignRouterIps(HashSet<IPAddress> addresses)
     {
-        var routerIpByHostIp = RouterIpByHostIp.RemoveRange(RouterIpByHostIp.Keys.Where(address => !addresses.Contains(address)));
+        var routerIpByHostIp =
+            RouterIpByHostIp.RemoveRange(RouterIpByHostIp.Keys.Where(address => !addresses.Contains(address)));
         var taken = routerIpByHostIp.Values.ToHashSet();
         foreach (var address in addresses.Where(address => !routerIpByHostIp.ContainsKey(address))
             .OrderBy(address => $"{address}", StringComparer.Ordinal))

@@ -133,7 +133,8 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     /// <summary>Runs only once a limit is needed, because it loads kernel modules.</summary>
     private async Task RequireSupportAsync(CancellationToken ct)
     {
-        if (!_isSupported && (await programs.RunAsync("", KernelFeatureCheck, "", ct)).Trim() is { Length: > 0 } missing)
+        if (!_isSupported
+            && (await programs.RunAsync("", KernelFeatureCheck, "", ct)).Trim() is { Length: > 0 } missing)
             throw new NetworkException($"this host lacks {missing}");
         _isSupported = true;
     }

@@ -28,7 +28,8 @@ internal static class NameChain
             var meshedCount = tasks.Length - unmeshed.Length;
             var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even if none
             if (usesProxy)
-                rules.Append(MatchFraction(port, meshedCount)).Append(ProxyRules.MeshRules(port.Port, ip, mesh.HasSocketMatch));
+                rules.Append(MatchFraction(port, meshedCount))
+                    .Append(ProxyRules.MeshRules(port.Port, ip, mesh.HasSocketMatch));
 
             // Tasks in the mesh get direct connections only while the proxy is down.
             var direct = unmeshed.Length > 0 ? unmeshed : tasks;

@@ -193,7 +193,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
     /// <summary>Also true if the owner's data directory is gone, because that daemon will not return.</summary>
-    private bool MayManage(string? owner) => owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
+    private bool MayManage(string? owner) =>
+        owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
 
     /// <summary>Idempotent. <see cref="Uplink"/> adds the addresses and routes that depend on the host.</summary>
     private async Task ConfigureAsync(CancellationToken ct)

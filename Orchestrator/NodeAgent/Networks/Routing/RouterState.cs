@@ -129,7 +129,8 @@ internal sealed record RouterState(
     {
         foreach (var address in task.Addresses.SelectMany(IpsOf))
         {
-            var hop = Family(address) == 4 ? OverlayAddresses.NextHop4(task.Node) : OverlayAddresses.NextHop6(task.Node);
+            var hop =
+                Family(address) == 4 ? OverlayAddresses.NextHop4(task.Node) : OverlayAddresses.NextHop6(task.Node);
             var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
 
             // The delete names the next hop, because a local interface may have the address by then.

@@ -63,7 +63,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     private async Task<int> RelayAsync(NetworkStream stream, ExecStreamRequest request, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var inputs = Task.WhenAll(SendInputAsync(stream, request, stop.Token), ForwardSignalsAndResizesAsync(request, stop.Token));
+        var inputs = Task.WhenAll(
+            SendInputAsync(stream, request, stop.Token), ForwardSignalsAndResizesAsync(request, stop.Token));
         try
         {
             await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);

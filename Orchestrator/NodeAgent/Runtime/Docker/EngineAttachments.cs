@@ -47,7 +47,8 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
         foreach (var listed in await ContainersAsync(await NetworksAsync(ct), all: true, ct))
         {
             if (listed.State != "exited" || ContainerLabels.Owner(listed.Labels, cluster) is not null
-                || await client.FindContainerAsync(listed.ID, ct) is not { } container || !FailedOnNetworkDriver(container))
+                || await client.FindContainerAsync(listed.ID, ct) is not { } container
+                || !FailedOnNetworkDriver(container))
                 continue;
             var name = container.Name.TrimStart('/');
             try

@@ -182,7 +182,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         var existing = await ListAllAsync(ct);
         if (IndexClusterNetworks(existing).TryGetValue(network.Id, out var created))
             return created.Name;
-        var request = network.EngineDriver.Length == 0 ? OverlayRequest(network) : OtherDriverRequest(network, existing);
+        var request =
+            network.EngineDriver.Length == 0 ? OverlayRequest(network) : OtherDriverRequest(network, existing);
         // An engine before API 1.44 would create a second network of the same name. A worker in Swarm mode has Swarm's
         // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
         if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))

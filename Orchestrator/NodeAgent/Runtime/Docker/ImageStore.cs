@@ -65,7 +65,8 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
             return (await FindBlobsAsync(image, layers, ct)).Count;
         var present = 0;
         var images = (await IgnoreErrorAsync(_engine.ListAsync(ct)) ?? [])
-            .Where(listed => PrivateImages.MayReuseLayers(image, [.. listed.RepoTags ?? [], .. listed.RepoDigests ?? []]));
+            .Where(listed => PrivateImages.MayReuseLayers(image,
+                [.. listed.RepoTags ?? [], .. listed.RepoDigests ?? []]));
         foreach (var listed in images.OrderByDescending(candidate => candidate.Created).Take(MaxInspected))
         {
             // An engine reuses a layer only on top of the same lower layers.

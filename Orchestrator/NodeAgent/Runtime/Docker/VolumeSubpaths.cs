@@ -31,7 +31,8 @@ internal sealed class VolumeSubpaths(string root)
         var mounts = task.Container.Mounts.Where(SubpathMounts.IsSubpath).ToArray();
         var accessible = volumes.Where(volume => SubpathMounts.IsSubpath(volume.Mount)).ToArray();
         if (isEmulated && mounts.Except(accessible.Select(volume => volume.Mount)).FirstOrDefault() is { } unsupported)
-            throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {unsupported.Target}: before Docker Engine 26, "
+            throw new RuntimeException(RuntimeFailure.Rejected,
+                $"mount at {unsupported.Target}: before Docker Engine 26, "
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine

@@ -44,7 +44,8 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var token = lifetime.Token;
         _ = DedicatedThread.RunAsync(() => CopyInputToCommand(streams, request.Stdin, token));
-        var watchers = Task.WhenAll(ApplySignalsAndResizesAsync(streams, process, token), StopWithTaskAsync(process, token));
+        var watchers = Task.WhenAll(
+            ApplySignalsAndResizesAsync(streams, process, token), StopWithTaskAsync(process, token));
         try
         {
             await DedicatedThread.RunAsync(() => CopyOutputToClient(streams, exit, ct));

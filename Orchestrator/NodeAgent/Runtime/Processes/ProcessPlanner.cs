@@ -46,7 +46,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
-    private ImmutableArray<string> ResolveCommand(ContainerSpec spec, string path, string directory, SandboxPlan sandbox)
+    private ImmutableArray<string> ResolveCommand(
+        ContainerSpec spec, string path, string directory, SandboxPlan sandbox)
     {
         ImmutableArray<string> argv = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
         if (spec.Command.IsEmpty || argv.IsEmpty)
@@ -88,7 +89,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return null;
     }
 
-    private ImmutableArray<string> BuildEnvironment(RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
+    private ImmutableArray<string> BuildEnvironment(
+        RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
     {
         var merged = new SortedDictionary<string, string>(StringComparer.Ordinal);
         string[] defaults =

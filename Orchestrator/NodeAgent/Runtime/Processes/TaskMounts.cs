@@ -87,7 +87,8 @@ internal sealed class TaskMounts(TaskDirectory directory)
         var (names, path, i) = (PathComponents(target), "/", 0);
         for (; i < names.Length && !IsInsideEarlierMount(path) && Directory.Exists(Path.Join(path, names[i])); i++)
             path = RealPath(Track(FileCalls.OpenRoot(Path.Join(path, names[i]))));
-        var isMissingOnHost = i < names.Length && !IsInsideEarlierMount(path) && !Path.Exists(Path.Join(path, names[i]));
+        var isMissingOnHost =
+            i < names.Length && !IsInsideEarlierMount(path) && !Path.Exists(Path.Join(path, names[i]));
         if (isMissingOnHost && _privateDirectories.Add(path)) // a directory that is already private needs no tmpfs
             ShadowWithTmpfs(path, CreateEntry($"{taskRoot}/stage", isFile: false));
         var handle = Track(FileCalls.OpenRoot(path));
@@ -99,7 +100,8 @@ internal sealed class TaskMounts(TaskDirectory directory)
         return handle;
     }
 
-    private bool IsInsideEarlierMount(string path) => _mountedTargets.Exists(target => MountPlan.IsWithin(path, target));
+    private bool IsInsideEarlierMount(string path) =>
+        _mountedTargets.Exists(target => MountPlan.IsWithin(path, target));
 
     private void ShadowWithTmpfs(string path, string stage)
     {

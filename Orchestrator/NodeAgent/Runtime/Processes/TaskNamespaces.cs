@@ -46,7 +46,8 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
         // An empty mount list means that the process has exited.
-        var lost = DnsFiles.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsMountOf(root, file.Source)));
+        var lost =
+            DnsFiles.RemoveAll(file => mounted.Count == 0 || mounted.Exists(root => IsMountOf(root, file.Source)));
         if (lost.IsEmpty)
             return;
         using var mounts = OpenTrustedMounts(pid);

@@ -89,7 +89,8 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
             [.. (list?.AsArray() ?? []).Select(item => (string?)item ?? "")];
     }
 
-    public static bool HasStopConstraint(TaskDto task) => task.Spec.Placement?.Constraints?.Contains(StopConstraint) == true;
+    public static bool HasStopConstraint(TaskDto task) =>
+        task.Spec.Placement?.Constraints?.Contains(StopConstraint) == true;
 
     /// <summary>The spec as it was before the cutover.</summary>
     public JsonObject Restore(JsonObject spec)

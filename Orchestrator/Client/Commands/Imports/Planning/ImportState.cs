@@ -37,7 +37,8 @@ internal sealed class ImportState(OldSwarm old, NewCluster cluster)
     public bool IsReachable(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reachable.Contains(host);
 
     public IReadOnlyList<OldService> ServicesOf(IEnumerable<string> units) =>
-        [.. old.Services.Where(item => units.Contains(item.CutoverUnit)).OrderBy(item => item.Name, StringComparer.Ordinal)];
+        [.. old.Services.Where(item => units.Contains(item.CutoverUnit))
+            .OrderBy(item => item.Name, StringComparer.Ordinal)];
 
     public bool IsMoved(string unit)
     {

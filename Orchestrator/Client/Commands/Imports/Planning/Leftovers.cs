@@ -27,7 +27,8 @@ internal sealed class Leftovers(
     private Leftover? OfTask(TaskDto task)
     {
         // An import stops ("holds") a service with a constraint that no node meets, so a held task never starts.
-        if (CutoverRecord.HasStopConstraint(task) || task.Status.State is "complete" or "shutdown" or "failed" or "rejected")
+        if (CutoverRecord.HasStopConstraint(task)
+            || task.Status.State is "complete" or "shutdown" or "failed" or "rejected")
             return null;
         if (task.NodeId is not { Length: > 0 } node)
             return task.DesiredState is "shutdown" or "remove"

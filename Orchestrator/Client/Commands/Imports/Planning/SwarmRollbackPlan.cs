@@ -40,10 +40,12 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
         var isStillStopped = desired.Exists(CutoverRecord.HasStopConstraint);
         // A one-time service has no desired task once it has run.
         var isOneTime = Old.Spec.TaskTemplate?.RestartPolicy?.Condition is "none" or "on-failure";
-        var completed = isOneTime ? old.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
+        var completed =
+            isOneTime ? old.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
         if (!isStillStopped && running + completed >= needed)
             return null;
-        var error = old.TasksOf(Old).Where(task => !CutoverRecord.HasStopConstraint(task) && task.Status.Err is { Length: > 0 })
+        var error = old.TasksOf(Old)
+            .Where(task => !CutoverRecord.HasStopConstraint(task) && task.Status.Err is { Length: > 0 })
             .MaxBy(task => task.UpdatedAt)?.Status.Err;
         return $"{Old.Name} has {running} of {needed} running tasks{(error is null ? "" : $": {error}")}";
     }
@@ -99,7 +101,8 @@ internal sealed class SwarmRollbackPlan
 
     /// <summary>Finds a swarmnet service that is missing from the plan, and so would run next to Swarm's.</summary>
     public ServiceDto? Unplanned(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
-        Services.Exists(step => step.Old.Name == service.Spec.Name) && ServicesToRemove.All(item => item.Id != service.Id));
+        Services.Exists(step => step.Old.Name == service.Spec.Name)
+        && ServicesToRemove.All(item => item.Id != service.Id));
 
     /// <summary>The swarmnet tasks that may still be running, according to a newer read of the cluster.</summary>
     public IEnumerable<Leftover> SwarmnetLeftovers(NewCluster cluster)
@@ -128,7 +131,8 @@ internal sealed class SwarmRollbackPlan
 
     private void AddServiceFindings(List<OldService> cutOver, IEnumerable<OldService> notCutOver)
     {
-        foreach (var added in ServicesToRemove.Where(item => cutOver.TrueForAll(old => _state.New.Service(old.Name) != item)))
+        foreach (var added in ServicesToRemove
+            .Where(item => cutOver.TrueForAll(old => _state.New.Service(old.Name) != item)))
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
                 "it was added in swarmnet, and is removed with its stack"));
         foreach (var service in notCutOver.Where(service => !_state.Old.IsJob(service)))

@@ -58,8 +58,10 @@ internal static partial class UnitLinks
             {
                 // A word in a service's env, command or configs that names another unit's service is a dependency.
                 var words = WordsOf(caller, old);
-                words.ExceptWith(network.Where(x => x.Service.CutoverUnit == caller.CutoverUnit).SelectMany(x => x.Names));
-                foreach (var (other, names) in network.Where(member => member.Service.CutoverUnit != caller.CutoverUnit))
+                words.ExceptWith(network.Where(x => x.Service.CutoverUnit == caller.CutoverUnit)
+                    .SelectMany(x => x.Names));
+                foreach (var (other, names) in network
+                    .Where(member => member.Service.CutoverUnit != caller.CutoverUnit))
                     if (names.FirstOrDefault(words.Contains) is { } name)
                         yield return new(caller.CutoverUnit, other.CutoverUnit, ImportRisks.Dependency,
                             $"{caller.Name} refers to {name} on network {network.Key}");

@@ -13,7 +13,8 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
     public IEnumerable<StackRequest> Writes(IReadOnlyList<StackRequest> after) => ns.Steps.Backups.Select(step =>
         new StackRequest(ns.Run, "update backup-policy", step.Volume, ct => SendAsync(step, ct))
         {
-            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Location = step.Location, Prerequisites = after,
+            Subject = $"backup policy {step.Volume}", Body = step.Wanted, Location = step.Location,
+            Prerequisites = after,
             OutputLines =
             [
                 $"{(step.Before is null ? "Creating" : "Updating")} backup policy {step.Volume}",

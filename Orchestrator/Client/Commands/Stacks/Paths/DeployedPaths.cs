@@ -83,7 +83,8 @@ internal sealed class DeployedPaths(
             .Select(use => use.Target);
 
     /// <summary>A service has the path as an upload or as a volume.</summary>
-    public bool IsInUse(string name) => UploadsOf(name).Any() || _mounted.Contains(PathNames.VolumeOrSecretOf(stack, name))
+    public bool IsInUse(string name) => UploadsOf(name).Any()
+        || _mounted.Contains(PathNames.VolumeOrSecretOf(stack, name))
         || _mounted.Contains(PathNames.FileVolumeOf(stack, name))
         || _uploads.Contains(PathNames.EmptyFolderOf(stack, name));
 

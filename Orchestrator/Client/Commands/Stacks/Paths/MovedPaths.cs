@@ -38,7 +38,8 @@ internal static class MovedPaths
     private static void RequireNoFormerVolume(StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
-        foreach (var name in names.Where(name => !deployed.IsInUse(name) && deployed.OverlappingVolumePaths([name]).Count == 0))
+        foreach (var name in names
+            .Where(name => !deployed.IsInUse(name) && deployed.OverlappingVolumePaths([name]).Count == 0))
         {
             var former = ((string[])["./", "./../", "./../../"]).Select(start => start + TrimLeadingDots(name))
                 .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(name, other)))
@@ -56,9 +57,11 @@ internal static class MovedPaths
     private static string? OldPathOf(string name, (string Name, string Old) move)
     {
         if (PathNames.RelativePath(move.Name, name) is { } inside)
-            return inside.Length == 0 ? move.Old : Path.Join(move.Old == PathNames.ProjectRoot ? "." : move.Old, inside);
+            return inside.Length == 0 ? move.Old
+                : Path.Join(move.Old == PathNames.ProjectRoot ? "." : move.Old, inside);
         return PathNames.RelativePath(name, move.Name) is { } below
-            ? PathNames.WithParents(move.Old).FirstOrDefault(parent => PathNames.RelativePath(parent, move.Old) == below)
+            ? PathNames.WithParents(move.Old)
+                .FirstOrDefault(parent => PathNames.RelativePath(parent, move.Old) == below)
             : null;
     }
 

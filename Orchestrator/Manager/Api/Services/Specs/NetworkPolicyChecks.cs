@@ -75,7 +75,8 @@ internal static class NetworkPolicyChecks
     /// <summary>Reports the allow-list entries that name no service, for <c>doctor</c>.</summary>
     public static IEnumerable<string> UnknownCallers(StateSnapshot state, ServiceSpec spec) =>
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
-            .Where(name => NamesOtherServiceInNamespace(spec, name) && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
+            .Where(name => NamesOtherServiceInNamespace(spec, name)
+                && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
             .Select(name => UnknownCallerWarning(spec, name, HintFor(state, spec, name)));
 
     private static ServiceOption? FirstPolicyOption(ServiceSpec spec) =>
@@ -99,7 +100,9 @@ internal static class NetworkPolicyChecks
 
         // A stack's services are created one by one, and callers usually come last.
         var hint = HintFor(state, spec, name);
-        return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace) ? null : UnknownCallerWarning(spec, name, hint);
+        return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace)
+            ? null
+            : UnknownCallerWarning(spec, name, hint);
     }
 
     /// <summary>Whether it names another service in this namespace. Other namespaces' services stay secret.</summary>

@@ -131,7 +131,8 @@ internal sealed class PathEndpoints(ApiContext context)
             var isNew = state.ServiceNamed(spec.Name) is null;
             services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
         }
-        return services.Count <= MaxServices && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts
+        return services.Count <= MaxServices
+            && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts
             ? services
             : throw ApiException.Bad(
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");

@@ -104,7 +104,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     public void StartAttempt(Backend backend)
     {
-        (exchange.Backend, RetryBackend, HasServerError, IsComplete, _countedAsFailed) = (backend, null, false, false, null);
+        (exchange.Backend, RetryBackend, HasServerError, IsComplete, _countedAsFailed) =
+            (backend, null, false, false, null);
         var isImmediate = exchange.Attempts++ == 0 && exchange.Hold is null; // not retried, and not queued for a task
         _startedAt = isImmediate ? exchange.BeganAt : exchange.Time.GetTimestamp();
         (_message, _isHalfOpen) = (null, backend.Breaker.IsEjected);
@@ -116,7 +117,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     public bool HasAlternative()
     {
         (_tried ??= []).Add(exchange.Backend!);
-        return exchange.Upstream!.Pool.Choose(BackendQueryAt(exchange.Time.GetTimestamp()), evenEjected: true) is not null;
+        return exchange.Upstream!.Pool
+            .Choose(BackendQueryAt(exchange.Time.GetTimestamp()), evenEjected: true) is not null;
     }
 
     /// <param name="wasSent">the task may have received the request</param>
