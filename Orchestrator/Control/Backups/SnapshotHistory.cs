@@ -77,14 +77,16 @@ public sealed class SnapshotHistory
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
             return false;
         var partners = SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return partners.All(partner => PartnerSnapshotOf(snapshot, partner) is not null) && DefectOf(volume, snapshot) is not null;
+        return partners.All(partner => PartnerSnapshotOf(snapshot, partner) is not null)
+            && DefectOf(volume, snapshot) is not null;
     }
 
     /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
     public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
     [
         .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
-            (name == volume ? snapshot : PartnerSnapshotOf(snapshot, name)) is { } match && _lineages[name].IsEmptied(match)),
+            (name == volume ? snapshot : PartnerSnapshotOf(snapshot, name)) is { } match
+            && _lineages[name].IsEmptied(match)),
     ];
 
     /// <returns>the newest good snapshot, preferably of this cluster or one it was restored from; else null</returns>

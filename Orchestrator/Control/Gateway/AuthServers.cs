@@ -12,7 +12,8 @@ namespace Orchestrator.Control.Gateway;
 /// </summary>
 public static class AuthServers
 {
-    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer = [];
+    private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer =
+        [];
 
     /// <returns>the server, or why it cannot be used</returns>
     public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)
@@ -67,8 +68,8 @@ public static class AuthServers
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> SitesOf(StateSnapshot state, ServiceId server) =>
-        ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site).Distinct()
-            .Select(id => state.Unscoped.Service(id)!);
+        ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site)
+            .Distinct().Select(id => state.Unscoped.Service(id)!);
 
     /// <summary>The ids of the site and the server of each address that resolves differently after a change.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)

@@ -19,10 +19,12 @@ internal static class DomainRollback
         var template = TemplateIdentity.Canonical(restoredRevision.Spec);
         var earlierSpec = state.RevisionsOf(restoredRevision.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
-        var earlierSpecWithDomains = ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
+        var earlierSpecWithDomains =
+            ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
         var adjusted = WithPorts(merged, earlierSpecWithDomains);
         if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(restoredRevision.ServiceId) is { } service)
-            adjusted = EarlierPaths.WithStripPrefixOf(EarlierPaths.WithRoutes(state, service, adjusted, earlierSpecWithDomains), earlierSpecWithDomains);
+            adjusted = EarlierPaths.WithStripPrefixOf(
+                EarlierPaths.WithRoutes(state, service, adjusted, earlierSpecWithDomains), earlierSpecWithDomains);
         adjusted = AccessRules.Restore(adjusted, earlierSpecWithDomains);
         // Keep as many current options as possible: each step restores more only if the result still cannot work.
         if (!ProxyOptionsWork(state, adjusted, earlierSpec))
@@ -31,7 +33,9 @@ internal static class DomainRollback
             return adjusted;
         adjusted = RestoreLabels(adjusted, earlierSpec, IsNetworkPolicy);
         // The earlier policy may have had a network only through a domain.
-        return NetworkPolicyWorks(state, adjusted) ? adjusted : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
+        return NetworkPolicyWorks(state, adjusted)
+            ? adjusted
+            : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
     }
 
     /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
@@ -78,7 +82,8 @@ internal static class DomainRollback
         {
             var (name, all) = (domains.Type.ItemKey!(item), domains.Of(spec));
             if (all.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
-                || TargetPorts.EarlierRouteOf(added, all, domains.Of(earlierSpec)) is not { } old || old.Port == added.Port)
+                || TargetPorts.EarlierRouteOf(added, all, domains.Of(earlierSpec)) is not { } old
+                || old.Port == added.Port)
                 return item;
             return old.Port > 0 ? $"{name}={old.Port}" : name;
         }

@@ -6,7 +6,8 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Identical unschedulable tasks that may reclaim capacity from other queues (namespaces).</summary>
 /// <param name="Since">when the oldest waiting task of their group began to wait</param>
-internal sealed record Claimant(Preemptor Preemptor, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
+internal sealed record Claimant(
+    Preemptor Preemptor, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
 {
     /// <summary>Limits the cost of one search for victims.</summary>
     private const int MaxNodes = 100;
@@ -18,7 +19,8 @@ internal sealed record Claimant(Preemptor Preemptor, QueueShare Queue, Immutable
 
     /// <summary>The nodes that would take a task if other tasks did not reserve their resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
-        (Preemptor.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at])).Where(LacksOnlyResources);
+        (Preemptor.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at]))
+            .Where(LacksOnlyResources);
 
     /// <summary>Only others' reservations keep the task off the node: queues do not compete for ports.</summary>
     public bool LacksOnlyResources(Candidate node) => (Preemptor.OnlyNode ?? node) == node

@@ -16,11 +16,13 @@ public static class DeployedImages
     {
         var rollbackTarget = history.FirstOrDefault(item => item.Number == current.RollbackTo);
         var redeployed = current.RollbackTo is null ? current.Deployment?.Services ?? [] : [];
-        var baselineByName = (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
+        var baselineByName =
+            (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
-        var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf).ToHashSet();
+        var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf)
+            .ToHashSet();
         return current with
         {
             Services = services,

@@ -48,7 +48,8 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         {
             var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
-            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty).ThenBy(one => EligibleNodesOriginFirst([one]).Count))
+            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty)
+                .ThenBy(one => EligibleNodesOriginFirst([one]).Count))
                 ChoosePin(service, group);
         }
         return PlacementRecords.Changes(state, _records.Values, now);
@@ -151,7 +152,9 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private HostPathPin NewPin(ServicePaths service, List<ServicePaths> group)
     {
-        var nodes = EligibleNodesOriginFirst(group) is { Count: > 0 } forGroup ? forGroup : EligibleNodesOriginFirst([service]);
+        var nodes = EligibleNodesOriginFirst(group) is { Count: > 0 } forGroup
+            ? forGroup
+            : EligibleNodesOriginFirst([service]);
         if (nodes.Count == 0)
             return PinTo(origin);
         // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.

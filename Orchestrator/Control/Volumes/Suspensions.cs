@@ -39,7 +39,8 @@ public static class Suspensions
     /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
-    public static ImmutableArray<Change> EvictMountingTasks(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    public static ImmutableArray<Change> EvictMountingTasks(
+        StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         var evicted =
@@ -71,7 +72,7 @@ public static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // Run: 0 excludes jobs
+    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // excludes jobs
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
     /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>

@@ -56,8 +56,8 @@ public static class VolumeHolds
 
     /// <summary>Holds the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
-    internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies, VolumeHold hold,
-        StopCause cause, DateTimeOffset now)
+    internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
+        VolumeHold hold, StopCause cause, DateTimeOffset now)
     {
         var gate = new AvailabilityGate(state, now);
         ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];
@@ -66,7 +66,8 @@ public static class VolumeHolds
         var stopping = hold with { StopsTasks = true };
         foreach (var copy in copies)
             draft.Put(copy with { Hold = stopping });
-        return new([.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
+        return new(
+            [.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>

@@ -185,7 +185,8 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         PluginManifest manifest, string fingerprint, PluginConnection connection, CancellationToken ct)
     {
         var body = StartRequestOf(manifest);
-        if (await ErrorOfAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } startError)
+        if (await ErrorOfAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct)
+            is { } startError)
             return $"it did not start: {startError}";
         var (session, started, failedProbes) = (new PluginSession(connection), _time.GetTimestamp(), 0);
         var lastFailure = _status.Report.Error is { Length: > 0 } error ? $"restarted because {error}" : "";
@@ -274,7 +275,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     private static partial void LogInternalError(ILogger logger, string plugin, Exception exception);
 
     /// <param name="Socket">the name of the socket's file</param>
-    /// <param name="PreviousStopped">the stop of the previous runner, so that two processes of a plugin never overlap</param>
+    /// <param name="PreviousStopped">the previous runner's stop, so that a plugin's processes never overlap</param>
     internal sealed record Launch(string Socket, Task PreviousStopped);
 
     /// <param name="Session">null unless the plugin is running</param>

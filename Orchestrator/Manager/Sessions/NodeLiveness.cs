@@ -54,7 +54,7 @@ internal static class NodeLiveness
     public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
-        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace; // as on a busy host
+        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace; // e.g. if busy
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
         var isSlow = heartbeats.LastSeen.TryGetValue(heartbeats.LocalNodeId, out var own)
             && own.At + timeout <= now && now < own.At + Grace;
@@ -78,7 +78,9 @@ internal static class NodeLiveness
             else
                 overdue++;
             if (responsive > 1)
-                return heartbeats.MayBeIsolated ? heartbeats with { MayBeIsolated = false, ResumedAt = now } : heartbeats;
+                return heartbeats.MayBeIsolated
+                    ? heartbeats with { MayBeIsolated = false, ResumedAt = now }
+                    : heartbeats;
         }
         return heartbeats with { MayBeIsolated = heartbeats.MayBeIsolated || overdue > 1 };
     }
@@ -145,7 +147,8 @@ internal static class NodeLiveness
                 : heartbeats.ResumedAt + (time * FirstContactFactor) <= now;
         var joinedLater = node.Status.Since > heartbeats.StartedAt && !heartbeats.InitialNodes.Contains(node.Key);
         var waitingSince = joinedLater ? node.Status.Since : heartbeats.StartedAt;
-        return (waitingSince > heartbeats.ResumedAt ? waitingSince : heartbeats.ResumedAt) + (time * FirstContactFactor) <= now;
+        return (waitingSince > heartbeats.ResumedAt ? waitingSince : heartbeats.ResumedAt)
+            + (time * FirstContactFactor) <= now;
     }
 }
 

@@ -37,8 +37,8 @@ internal sealed class TaskFileStore(string root)
     private TaskTokenSet _tokens = new();
 
     /// <summary>Why tasks lack the values of secrets with a driver.</summary>
-    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)> _pluginFailures =
-        new();
+    private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)>
+        _pluginFailures = new();
 
     public bool IsAvailable => root.Length > 0;
 
@@ -319,7 +319,10 @@ internal sealed class TaskFileStore(string root)
     [
         .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
         {
-            Content = file.Content with { Data = PluginSecretsOf(task).Find(file.Content.Id) ?? throw Missing(task, file) },
+            Content = file.Content with
+            {
+                Data = PluginSecretsOf(task).Find(file.Content.Id) ?? throw Missing(task, file)
+            },
         }),
     ];
 

@@ -15,7 +15,8 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// A bidirectional stream to one manager, on which the agent receives assignments, and sends statuses and heartbeats.
 /// Exclusive tasks (never two per slot) need a lease from the leader, without which the node fences (stops) them.
 /// </summary>
-internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan pingInterval)
+internal sealed class AgentSession(
+    AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan pingInterval)
 {
     /// <summary>From the connection to the manager's first frame.</summary>
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
@@ -158,7 +159,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
         context.Managers.Update(settings);
         context.SettingsChanged();
-        if (settings.HeartbeatPeriod < pingInterval) // the connection's ping interval is fixed, so reconnect with a shorter one
+        if (settings.HeartbeatPeriod < pingInterval) // only a new connection can have a shorter ping interval
             throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
         _sendSignal.Set();
     }

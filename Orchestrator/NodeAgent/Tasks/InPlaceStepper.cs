@@ -139,13 +139,15 @@ internal static class InPlaceStepper
             return null; // the pause container owns the pod's network
         if (ordinaryStep is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
-        if (seen.Container is not { State: ContainerState.Exited } exited || ordinaryStep is not Step.Report { Status: var finalStatus })
+        if (seen.Container is not { State: ContainerState.Exited } exited
+            || ordinaryStep is not Step.Report { Status: var finalStatus })
             return null;
         if (finalStatus.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;
         // A host or engine shutdown does not count as a restart.
         if (exited.Interruption is not null && !task.Unhealthy)
-            return new Step.Report(Restarting(task, now).WithError(RestartingError) with { Container = finalStatus.Container })
+            return new Step.Report(Restarting(task, now)
+                .WithError(RestartingError) with { Container = finalStatus.Container })
             {
                 RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0),
             };

@@ -17,11 +17,13 @@ internal static class ObjectImport
     {
         var sources = new SecretSources(import);
         var secretData = sources.ReadFiles(state.Old);
-        var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
+        var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!))
+            .ToLookup(sources.CanRead);
         await import.Old.RemoveReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
         import.RequireAccepted(
             [
-                .. others, .. plan.Findings, .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
+                .. others, .. plan.Findings,
+                .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
                 .. await FindDifferingSecretsAsync(import, state, secretData, ct),
             ],
             "the import has open points, so nothing was changed");

@@ -40,15 +40,15 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         {
             var tasks = await import.Old.ReadTasksAsync(token);
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
-            return plan.SwarmnetLeftovers(cluster).Concat(plan.SwarmLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
+            return plan.SwarmnetLeftovers(cluster).Concat(plan.SwarmLeftovers(tasks, cluster.Engines))
+                .Select(x => x.Text);
         }, ct);
     }
 
-    private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) => import.Old.ChangeClaimedAsync(
-        step.Old,
-        spec => (step.Record with { Phase = CutoverPhase.Returning })
-            .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode),
-        ct);
+    private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) =>
+        import.Old.ChangeClaimedAsync(step.Old,
+            spec => (step.Record with { Phase = CutoverPhase.Returning })
+                .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode), ct);
 
     /// <summary>Starts a service whose replicas (slots) have their own data. Swarm's constraints cannot name a slot, so
     /// the service grows by one replica at a time, while the other nodes with its data are paused.</summary>

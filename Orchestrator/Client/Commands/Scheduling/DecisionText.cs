@@ -26,7 +26,7 @@ internal static class DecisionText
         { Nodes: 0 } => "the cluster has no nodes",
         { Fitting: 0, Nodes: 1 } => "the only node does not fit",
         { Fitting: 0 } => $"none of {decision.Nodes} nodes fits",
-        { Alike: > 1 } => $"would go to any of {decision.Alike} nodes with equal probability", // tied for the best score
+        { Alike: > 1 } => $"would go to any of {decision.Alike} nodes with equal probability", // tied for best score
         _ => $"would go to {decision.Best[0].Name}",
     };
 
@@ -35,7 +35,8 @@ internal static class DecisionText
     private static void WriteEligible(TextWriter output, PlacementDecisionDto decision)
     {
         output.WriteLine();
-        output.WriteLine($"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
+        output.WriteLine(
+            $"{decision.Fitting} of {Count(decision.Nodes, "node")} fit, best first; strategy {decision.Strategy}, "
             + (decision.Strategy == "usage" ? "lowest load wins" : "criteria in order of priority"));
         if (decision.Strategy == "usage")
             output.WriteLine(decision.TaskUsage is { } used

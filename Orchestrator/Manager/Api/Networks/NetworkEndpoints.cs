@@ -13,7 +13,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
-/// <remarks>A request with a <see cref="PassthroughEngine"/> is forwarded to it, unless it names a cluster network.</remarks>
+/// <remarks>A request with a <see cref="PassthroughEngine"/> goes to it, unless it names a cluster network.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -150,7 +150,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (PredefinedNetworks.NameOf(name) is { } predefined)
             throw ApiException.Forbidden(
                 $"{predefined} is a pre-defined network and cannot be removed", ErrorCodes.PredefinedNetwork);
-        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && !await BacksClusterNetworkAsync(host, name, http))
+        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name)
+            && !await BacksClusterNetworkAsync(host, name, http))
         {
             await host.ForwardAsync(http);
             return;

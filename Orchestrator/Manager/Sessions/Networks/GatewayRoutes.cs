@@ -26,7 +26,7 @@ internal sealed record GatewayRoutes
     /// <summary>Index of the services that use an input (a host or secret): <c>"host a.test ID"</c> to ID.</summary>
     private SortedMap<string> ServicesByInput { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>The service's key prefixes in <see cref="ServicesByInput"/>: any domain, each host, each secret.</summary>
+    /// <summary>Its key prefixes in <see cref="ServicesByInput"/>: any domain, each host, each secret.</summary>
     public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [
@@ -118,7 +118,8 @@ internal sealed record GatewayRoutes
         return Settings is not null && Canonical.Same(Settings, settings) ? this : this with { Settings = settings };
     }
 
-    private IEnumerable<string> ServicesUsing(string input) => ServicesByInput.StartingWith(input).Select(pair => pair.Value);
+    private IEnumerable<string> ServicesUsing(string input) =>
+        ServicesByInput.StartingWith(input).Select(pair => pair.Value);
 
     private static string HostKey(string host) => $"host {host} ";
 

@@ -57,7 +57,8 @@ internal static class VolumeIdentities
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
             var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
-            var isNewerThanState = storedCopy is null || storedCopy.Generation < identity.Generation || successor is not null;
+            var isNewerThanState =
+                storedCopy is null || storedCopy.Generation < identity.Generation || successor is not null;
             return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
         }
     }
@@ -67,7 +68,8 @@ internal static class VolumeIdentities
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = CopiesOf(state, copy.Name)
-            .Where(storedCopy => storedCopy is { IsActive: true, Hold: not { IsLoading: true } } && storedCopy.Generation > copy.Generation)
+            .Where(storedCopy => storedCopy is { IsActive: true, Hold: not { IsLoading: true } }
+                && storedCopy.Generation > copy.Generation)
             .MinBy(storedCopy => storedCopy.Generation);
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));
     }

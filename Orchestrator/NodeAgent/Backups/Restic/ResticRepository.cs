@@ -132,9 +132,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
             await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
         // By default restic also groups by path, which changes with a move or a restore.
         if (rules.Length > 0)
-            await RunAsync(
-                ["forget", "--cleanup-cache", "--prune", "--group-by=host", .. HostAndTagFlags(request.Host, request.Tags),
-                    .. rules], ct);
+            await RunAsync(["forget", "--cleanup-cache", "--prune", "--group-by=host",
+                .. HostAndTagFlags(request.Host, request.Tags), .. rules], ct);
         return new ResticResult();
     }
 
@@ -227,7 +226,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
     {
         var (meter, summary) = (restic.Meter, new ResticLine());
-        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source], JsonLineReader(line =>
+        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source],
+            JsonLineReader(line =>
         {
             if (line.MessageType == "summary")
                 summary = line;

@@ -83,7 +83,8 @@ internal sealed class DeployedPaths(
             .Select(use => use.Target);
 
     /// <summary>A service has the path as an upload or as a volume.</summary>
-    public bool IsInUse(string name) => UploadsOf(name).Any() || _mounted.Contains(PathNames.VolumeOrSecretOf(stack, name))
+    public bool IsInUse(string name) => UploadsOf(name).Any()
+        || _mounted.Contains(PathNames.VolumeOrSecretOf(stack, name))
         || _mounted.Contains(PathNames.FileVolumeOf(stack, name))
         || _uploads.Contains(PathNames.EmptyFolderOf(stack, name));
 
@@ -91,8 +92,7 @@ internal sealed class DeployedPaths(
     public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> names) =>
     [
         .. names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths)
-            .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>())
-            .Where(HasVolumeForPath)
+            .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>()).Where(HasVolumeForPath)
             .Where(path => names.Any(name => PathNames.Overlap(name, path))),
     ];
 

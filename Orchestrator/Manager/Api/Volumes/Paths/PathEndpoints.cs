@@ -127,12 +127,12 @@ internal sealed class PathEndpoints(ApiContext context)
                 throw ApiException.Bad("Services: each service needs a valid name");
             var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
             var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
-                .Where(path => names.ContainsKey(path.Source))
-                .Select(path => path with { Name = names[path.Source] }));
+                .Where(path => names.ContainsKey(path.Source)).Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;
             services.Add(isNew && request.AbsolutePaths is { } absolute ? paths.WithAbsolutePaths(absolute) : paths);
         }
-        return services.Count <= MaxServices && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts
+        return services.Count <= MaxServices
+            && services.Sum(one => one.Paths.Length + one.LocalVolumeNames.Length) <= MaxMounts
             ? services
             : throw ApiException.Bad(
                 $"a stack with relative paths is limited to {MaxServices} services and {MaxMounts} mounts: split it");
