@@ -46,13 +46,13 @@ internal sealed class GroupNodes
         (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
             foreach (var node in _affinities.NodesWithOwnRank())
-                MarkKnown(table[node]);
+                MarkRanked(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
-            MarkKnown(table[node]);
+            MarkRanked(table[node]);
         foreach (var node in colocation.NodesOfDatabasePeers(request))
         {
             _databaseMembers ??= [];
-            _databaseMembers[MarkKnown(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
+            _databaseMembers[MarkRanked(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
         }
     }
 
@@ -89,14 +89,14 @@ internal sealed class GroupNodes
     public void AddTasks(string node, int count)
     {
         if (_table.Find(node) is { } candidate)
-            MarkKnown(candidate).AddTasks(count);
+            MarkRanked(candidate).AddTasks(count);
     }
 
     /// <summary>Records a task that is being replaced. It counts for limits, but not for the spread.</summary>
     public void AddLeaving(string node)
     {
         if (_table.Find(node) is { } candidate)
-            MarkKnown(candidate).AddLeaving();
+            MarkRanked(candidate).AddLeaving();
     }
 
     private void AddFailures(IEnumerable<ServiceTask> tasks, DateTimeOffset now)
@@ -104,7 +104,7 @@ internal sealed class GroupNodes
         foreach (var task in tasks)
             if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
                 && task.NodeId is { } node && _table.Find(node.Value) is { } candidate)
-                MarkKnown(candidate).AddFailure();
+                MarkRanked(candidate).AddFailure();
     }
 
     /// <returns>the other nodes whose rank this placement has changed</returns>
@@ -117,7 +117,7 @@ internal sealed class GroupNodes
         var unmetBefore = _affinities.UnmetSoftCountWithoutMatch;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
-            MarkKnown(_table[node]);
+            MarkRanked(_table[node]);
         // A soft affinity that all nodes met until now lowers the rank of every node without a match.
         return unmetBefore != _affinities.UnmetSoftCountWithoutMatch ? _groupRanked : Candidates(changed);
     }
@@ -134,7 +134,7 @@ internal sealed class GroupNodes
     /// <summary>Counts an earlier claim of the service, whose resources are in the node's usage already.</summary>
     public void AddClaim(Candidate candidate)
     {
-        MarkKnown(candidate).AddTasks(1);
+        MarkRanked(candidate).AddTasks(1);
         AddToAffinities(candidate);
     }
 
@@ -186,7 +186,7 @@ internal sealed class GroupNodes
     private void AddToAffinities(Candidate candidate)
     {
         foreach (var node in _affinities.Place(candidate))
-            MarkKnown(_table[node]);
+            MarkRanked(_table[node]);
     }
 
     private void Occupy(Candidate candidate, TaskGrant? grant)
@@ -194,12 +194,12 @@ internal sealed class GroupNodes
         candidate.Usage = candidate.Usage.With(Request.Spec, grant, +1);
         if (_table.Loads.IsActive)
             _table.Loads.Add(candidate, Request);
-        MarkKnown(candidate).AddTasks(1);
+        MarkRanked(candidate).AddTasks(1);
     }
 
     private Candidate[] Candidates(List<int> nodes) => nodes.Count == 0 ? [] : [.. nodes.Select(node => _table[node])];
 
-    private Candidate MarkKnown(Candidate candidate)
+    private Candidate MarkRanked(Candidate candidate)
     {
         if (candidate.UseCountersFor(_groupId))
             _groupRanked.Add(candidate);

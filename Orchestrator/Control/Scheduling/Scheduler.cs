@@ -230,6 +230,6 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Pendin
     {
         if (Priority.Level != other.Priority.Level)
             return other.Priority.Level.CompareTo(Priority.Level);
-        return PendingSince != other.PendingSince ? PendingSince.CompareTo(other.PendingSince) : From.CompareTo(other.From);
+        return (PendingSince, From).CompareTo((other.PendingSince, other.From));
     }
 }

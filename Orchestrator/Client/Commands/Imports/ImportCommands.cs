@@ -152,8 +152,8 @@ internal static class ImportCommands
                 await new StackCutover(import, state.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
                 run.Error.WriteLine(
-                    $"To return to Swarm: swarmnet import rollback {import.SourceArguments} {
-                        string.Join(' ', plan.Units)}");
+                    $"To return to Swarm: swarmnet import rollback {import.SourceArguments} "
+                    + string.Join(' ', plan.Units));
             }
         }
         return ExitCode.Ok;

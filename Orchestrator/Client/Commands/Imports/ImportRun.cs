@@ -92,8 +92,8 @@ internal sealed class ImportRun : IDisposable
             throw new CliException(ExitCode.Conflict, message, string.Join('\n', unresolved),
                 unresolved.Exists(x => x.Blocks)
                     ? "Remove the causes, then run the command again."
-                    : $"To continue anyway, add: {AcceptFlag} {
-                        string.Join(',', unresolved.Select(x => x.Risk).Distinct())}");
+                    : $"To continue anyway, add: {AcceptFlag} "
+                        + string.Join(',', unresolved.Select(x => x.Risk).Distinct()));
     }
 
     public void Log(string line)

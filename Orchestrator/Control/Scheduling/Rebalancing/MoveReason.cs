@@ -41,8 +41,8 @@ internal static class MoveReason
             return byLoad();
         if (from.TasksOfService != to.TasksOfService)
             return from.TasksOfService < to.TasksOfService ? null
-                : $"{from.TasksOfService + 1} of its tasks on {Hostname(source)}, {to.TasksOfService} on {
-                    Hostname(target)}";
+                : $"{from.TasksOfService + 1} of its tasks on {Hostname(source)}, "
+                    + $"{to.TasksOfService} on {Hostname(target)}";
         return isShared ? null : ByReservations(group.Request, source, target);
     }
 

@@ -1,8 +1,8 @@
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>The keys and values of a B+ tree page, in key order.</summary>
-/// <remarks>A copy shares the keys (two thirds of the bytes) until it changes one. Most changes only replace a value,
-/// and the garbage collector moves each long-lived page of a large map twice.</remarks>
+/// <remarks>A copy may share the keys (two thirds of the bytes) until it changes one. Most changes only replace a
+/// value, and the garbage collector moves each long-lived page of a large map twice.</remarks>
 internal struct Slots<TValue>(int capacity)
 {
     private SortKey[] _keys = new SortKey[capacity];
@@ -42,10 +42,12 @@ internal struct Slots<TValue>(int capacity)
     }
 
     /// <summary>The original must not change afterwards. One insertion needs no second copy of the values.</summary>
-    public readonly Slots<TValue> Copy() => this with
+    public readonly Slots<TValue> Copy(bool sharesKeys)
     {
-        _values = CopyValues(Math.Min(Count + 1, PageSize.MaxSlots)), _sharesKeys = true,
-    };
+        var length = Math.Min(Count + 1, PageSize.MaxSlots);
+        var keys = sharesKeys ? _keys : Resized(_keys, length);
+        return this with { _keys = keys, _values = Resized(_values, length), _sharesKeys = sharesKeys };
+    }
 
     public void SetFirstKey(in SortKey key)
     {
@@ -102,18 +104,17 @@ internal struct Slots<TValue>(int capacity)
     {
         if (!_sharesKeys && count <= _keys.Length)
             return;
-        var keys = new SortKey[_sharesKeys ? count : Math.Clamp(2 * Count, count, PageSize.MaxSlots)];
-        _keys.AsSpan(0, Count).CopyTo(keys);
+        var keys = Resized(_keys, _sharesKeys ? count : Math.Clamp(2 * Count, count, PageSize.MaxSlots));
         if (_values.Length < keys.Length)
-            _values = CopyValues(keys.Length);
+            _values = Resized(_values, keys.Length);
         (_keys, _sharesKeys) = (keys, false);
     }
 
-    private readonly Cell[] CopyValues(int length)
+    private readonly TItem[] Resized<TItem>(TItem[] items, int length)
     {
-        var values = new Cell[length];
-        _values.AsSpan(0, Count).CopyTo(values);
-        return values;
+        var copy = new TItem[length];
+        items.AsSpan(0, Count).CopyTo(copy);
+        return copy;
     }
 
     /// <summary>An array of structs needs no type check when an element is written.</summary>

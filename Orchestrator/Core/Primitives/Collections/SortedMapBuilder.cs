@@ -7,6 +7,7 @@ public sealed class SortedMapBuilder<T>
 {
     private SortedMap<T>? _unchanged;
     private Page<T>? _root;
+    private int _changes;
 
     /// <summary>The owner token of pages that may be changed in place; null once all pages are shared.</summary>
     private object? _owner;
@@ -19,6 +20,9 @@ public sealed class SortedMapBuilder<T>
     }
 
     public int Count { get; private set; }
+
+    /// <summary>A batch that changes over 1 % of the map copies keys too, so that its pages stay close.</summary>
+    private bool SharesKeys => _changes <= Math.Max(PageSize.MaxSlots, Count / 100);
 
     /// <summary>A snapshot of the values in key order.</summary>
     public IEnumerable<T> Values => ToImmutable().Values;
@@ -64,6 +68,7 @@ public sealed class SortedMapBuilder<T>
     {
         _unchanged = null;
         _owner ??= new();
+        _changes++;
     }
 
     private void Put(in SortKey key, T value)
@@ -181,8 +186,9 @@ public sealed class SortedMapBuilder<T>
         _ => throw new InvariantException("a page is a leaf or a branch"),
     };
 
-    private Leaf<T> Writable(Leaf<T> leaf) => leaf.Owner == _owner ? leaf : new Leaf<T>(_owner!, leaf.Slots.Copy());
+    private Leaf<T> Writable(Leaf<T> leaf) =>
+        leaf.Owner == _owner ? leaf : new Leaf<T>(_owner!, leaf.Slots.Copy(SharesKeys));
 
     private Branch<T> Writable(Branch<T> branch) =>
-        branch.Owner == _owner ? branch : new Branch<T>(_owner!, branch.Slots.Copy());
+        branch.Owner == _owner ? branch : new Branch<T>(_owner!, branch.Slots.Copy(SharesKeys));
 }
