@@ -225,7 +225,7 @@ internal sealed class LifecycleStory
         foreach (var task in _plane.State.Tasks.Values.OrderBy(task => task.Slot).ThenBy(task => task.PinnedNode?.Value).ThenBy(task => task.Meta.CreatedAt))
             if (Describe(task) is { Length: > 0 } words)
                 Note(task.Key, words, NameOf(task) + (task.NodeId is { } node && task.PinnedNode is null ? $" on {node}" : ""));
-        foreach (var group in events.GroupBy(line => line.What, line => line.Preemptor))
+        foreach (var group in events.GroupBy(line => line.What, line => line.Who))
             _output.Append(CultureInfo.InvariantCulture, $"  {(_plane.Now - _began).TotalSeconds:0.###}s {group.Key}")
                 .Append(group.First().Length > 0 ? $": {string.Join(", ", group)}" : "").Append('\n');
 
