@@ -11,7 +11,6 @@ public sealed record MemberStatus
 
     public ulong Term { get; init; }
 
-    /// <summary>The leader, as far as this member knows.</summary>
     public MemberId Leader { get; init; }
 
     public ulong CommitIndex { get; init; }
@@ -46,7 +45,6 @@ public sealed record MemberStatus
     /// <summary>Null if there is no leader, or the leader is not in the known membership.</summary>
     public Member? LeaderMember => Membership.Find(Leader);
 
-    /// <summary>Whether role, term, leader and membership are unchanged.</summary>
     public bool IsSameGroupAs(MemberStatus other) => Role == other.Role && Term == other.Term && Leader == other.Leader
         && ReferenceEquals(Membership, other.Membership) && IsRemoved == other.IsRemoved;
 }

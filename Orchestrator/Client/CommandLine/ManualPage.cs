@@ -4,7 +4,6 @@ using System.Text;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Generates one man page from the help of all commands.</summary>
 internal static class ManualPage
 {
     /// <param name="hostCommands">the commands that the executable adds, such as <c>daemon</c></param>

@@ -14,7 +14,6 @@ public static partial class SelectorSyntax
         return labels => requirements.All(isMet => isMet(labels));
     }
 
-    /// <summary>Splits at the commas outside parentheses.</summary>
     private static IEnumerable<string> Split(string text)
     {
         var (start, isInSet) = (0, false);

@@ -1,11 +1,12 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides which snapshots expire. A volume's partners are the volumes backed up with it. Pure.</summary>
-/// <param name="rulesOf">by volume; null without a policy</param>
+/// <summary>Decides which backup snapshots expire. Volumes that are backed up together (a consistency group) are each
+/// other's partners. A snapshot is kept as long as a partner's snapshot from the same backup is kept. Pure.</summary>
+/// <param name="rulesOf">returns a volume's retention rules; null if the volume has no backup policy</param>
 internal sealed class SnapshotRetention(
     SnapshotHistory history, Func<string, BackupRetention?> rulesOf, DateTimeOffset now)
 {
-    /// <summary>A backup after an accident must not displace the good snapshot of the same period.</summary>
+    /// <summary>Keeps a backup of damaged data from displacing the good snapshot of the same period at once.</summary>
     public static readonly TimeSpan MinAge = TimeSpan.FromHours(48);
 
     private const int DaysPerWeek = 7;
@@ -13,12 +14,12 @@ internal sealed class SnapshotRetention(
 
     private readonly Dictionary<string, HashSet<string>> _kept = new(StringComparer.Ordinal);
 
-    /// <summary>This cluster's own, oldest first. Snapshots taken together are kept while any one is kept.</summary>
+    /// <summary>The snapshots to delete, oldest first. Snapshots that another cluster took never expire.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
         history.IsOwn(snapshot) && !KeptIdsOf(volume).Contains(snapshot.Id)
         && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
 
-    /// <summary>As <c>restic forget</c>: the newest snapshot of each of the last periods that have one.</summary>
+    /// <summary>Like <c>restic forget</c>, keeps the newest snapshot of each of the last N non-empty periods.</summary>
     private static IEnumerable<ResticSnapshot> Retain(BackupRetention rules, IReadOnlyList<ResticSnapshot> newestFirst)
     {
         return rules.KeepsAll ? newestFirst :
@@ -50,12 +51,12 @@ internal sealed class SnapshotRetention(
             return kept;
         var rules = rulesOf(volume) ?? new BackupRetention();
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
-        // Snapshots that a restore would pick by default are counted separately, so that others cannot displace them.
+        // The rules are applied separately to the snapshots without defects, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
-        // A reset gives a volume a new data ID (lineage). Those after the last good snapshot may hold real data too.
+        // Each reset of a volume starts a new lineage. A lineage newer than the last good snapshot may hold real data.
         var newestPerLineage = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
-        // A backup of an emptied volume counts as data loss, unless a snapshot records that the user has accepted it.
+        // An emptied volume counts as data loss, so keep the snapshot that records that the user has accepted it.
         var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =

@@ -29,7 +29,6 @@ public static class NetworkGrowth
         return changes.IsEmpty ? [] : changes.Add(Change.Update(cluster));
     }
 
-    /// <summary>Advice for a network that has no address left.</summary>
     public static string RemedyFor(StateSnapshot state, SwarmNetwork network)
     {
         if (!IsAutomatic(network))

@@ -12,10 +12,11 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Derives the progress of a service's update or rollback from its tasks: which tasks must be replaced, which template
-/// a new task gets, and whether the update has failed or completed. No counters are stored: each slot's restart record
-/// carries its failure, so that a new leader reaches the same result. As in Swarm, a slot is one replica's position.
-/// A leaving task is due for replacement by its successor. A task with <c>Run</c> above 0 belongs to a job. Canaries
-/// are the first new tasks. The other slots wait for a promotion, by the user or by an analysis of the error rates.
+/// a new task gets, and whether the update has failed or completed. No counters are stored. Failures are kept in the
+/// tasks' restart records, so that a new leader reaches the same result.
+/// As in Swarm, a slot is one replica's position. A task is "leaving" if it must be replaced, and its replacement is
+/// its successor. A task with <c>Run</c> above 0 belongs to a job. In a canary update, only a few slots are updated at
+/// first. The others wait until the user or an analysis of the error rates promotes the update.
 /// </summary>
 internal sealed class UpdateProgress
 {
@@ -47,12 +48,12 @@ internal sealed class UpdateProgress
     private readonly RolloutRetries? _retries; // null unless failed tasks are retried, as for a Kubernetes workload
     private readonly FallbackTasks? _fallbacks; // null unless old tasks stay during the new ones' minReadySeconds
 
-    /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
+    /// <summary>The slots that have a task of the new template. Null unless a failed task is being retried.</summary>
     private readonly HashSet<TaskSlot>? _slotsDuringRetry;
     private bool? _hasMetMinRunTime;
     private bool? _keepsOldTasks;
 
-    /// <summary>Null if no update is in progress, or it replaces no task, or version 0.1 began it.</summary>
+    /// <summary>Null if no update is in progress, the template is unchanged, or version 0.1 began the update.</summary>
     private readonly DateTimeOffset? _startedAt;
 
     public UpdateProgress(TaskPlan plan, Service service)
@@ -119,7 +120,7 @@ internal sealed class UpdateProgress
         return isMisplaced;
     }
 
-    /// <summary>The update must replace the task now: it has an old template, and nothing halts its slot.</summary>
+    /// <summary>Whether the task has an old template, and the update may replace it now.</summary>
     public bool IsOutdated(ServiceTask task)
     {
         var isHalted = _status is { IsPaused: true } || _isOnHold;
@@ -128,10 +129,10 @@ internal sealed class UpdateProgress
         return !IsNodeBlocked(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
     }
 
-    /// <summary>While a slot is retried, the remaining old tasks are restarted and moved as in a pause.</summary>
+    /// <summary>While a failed task is retried, the slots that have no new task yet keep their old template.</summary>
     private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.SlotKey) == false;
 
-    /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
+    /// <summary>Whether the old task must keep serving, because its successor has not proved stable yet.</summary>
     public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
         (_fallbacks is not null || _retries?.MustStabilize(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
@@ -140,8 +141,9 @@ internal sealed class UpdateProgress
         _slotsDuringRetry is not null && AwaitsStability(old, successor);
 
     /// <summary>
-    /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
-    /// canary without a node may need the resources of the task beside it.
+    /// Whether the task keeps its old template until the canary analysis ends, which can take hours. Meanwhile it is
+    /// restarted and rescheduled as during a paused update. It does not wait if the canary in its slot is
+    /// unschedulable, because the canary may need its resources.
     /// </summary>
     private bool AwaitsAnalysis(ServiceTask task)
     {
@@ -179,10 +181,9 @@ internal sealed class UpdateProgress
     private UpdateOrder DefaultUpdateOrder => DefaultOrder.Of(
         _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.ServedSpec(_plan.State, _service));
 
-    /// <summary>
-    /// With <see cref="KeepsOldTasks"/>, as for a single replica, the old task stays until the promotion. It serves the
-    /// other requests and is the baseline of the analysis, even if the service is scaled up meanwhile.
-    /// </summary>
+    /// <summary>Whether the old task runs beside its slot's canary until the promotion, as a single replica must (see
+    /// <see cref="KeepsOldTasks"/>). It serves the requests that the canary does not get, and is the baseline of the
+    /// analysis, even if the service is scaled up meanwhile.</summary>
     public bool StaysBesideCanary(ServiceTask task) =>
         task.Eviction is null && CanRunBesideCanary(task) && !IsMisplaced(task);
 
@@ -204,13 +205,13 @@ internal sealed class UpdateProgress
         return isBesideOldTask ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
     }
 
-    /// <summary>Of two tasks in a slot, the pre-update one is kept while the new template is being tested.</summary>
+    /// <summary>Whether scaling down should keep this pre-update task, as the new template is still unproven.</summary>
     public bool IsKnownGood(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
         && (MinReadyPeriods.AppliesTo(_service.Spec)
             || (CanarySplit.IsCanaryStage(_service) && CanarySplit.IsRequested(_service.Spec)));
 
-    /// <summary>A traffic split or an analysis needs old tasks, but the canaries would take every slot.</summary>
+    /// <summary>True if every slot gets a canary, but a traffic split or an analysis still needs old tasks.</summary>
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
         && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
@@ -228,14 +229,15 @@ internal sealed class UpdateProgress
         return TemplateOfReplacement(replaced);
     }
 
-    /// <summary>An update that waits, is paused or has canaries must not spread to new slots.</summary>
+    /// <summary>A new slot gets the previous template while the update waits, is paused or tests canaries.</summary>
     private ulong TemplateOfNewSlot()
     {
         var isPausedOrCanary = _status is { State: UpdateState.Paused } or { State: UpdateState.Updating, Canary: > 0 };
         return _status?.From is { } previous && (IsWaiting || isPausedOrCanary) ? previous : _service.TemplateRevision;
     }
 
-    /// <summary>Such an update changes no slot's template either, except that a pause reverts failed slots.</summary>
+    /// <summary>A slot keeps its template while the update waits, is paused or tests canaries. The exception is a
+    /// failed slot of a paused update, which returns to the previous template.</summary>
     private ulong TemplateOfReplacement(ServiceTask replaced) => _status switch
     {
         { From: not null } when IsWaiting => replaced.Revision,
@@ -244,14 +246,14 @@ internal sealed class UpdateProgress
         _ => _service.TemplateRevision,
     };
 
-    /// <summary>A crash or a backup does not delete a pod, unlike an eviction or the loss of its node.</summary>
+    /// <summary>In Kubernetes' terms, a crash or a backup restarts a pod. Eviction or node loss deletes it.</summary>
     private static bool IsRestartOfPod(ServiceTask task) => VolumeHolds.EvictedByHold(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
         IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
 
-    /// <summary>As in a StatefulSet, the task waits for lower slots, whose updates must not wait for it.</summary>
+    /// <summary>Whether the task waits for lower slots, as in a StatefulSet. The update must not wait for it.</summary>
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
     /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
@@ -271,7 +273,7 @@ internal sealed class UpdateProgress
         return IsCreatedInUpdate(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
     }
 
-    /// <summary>A new task has run long enough, or no update runs, or the monitor period is shorter.</summary>
+    /// <summary>Also true if the minimum does not apply: outside an update, or with a shorter monitor period.</summary>
     private bool HasMetMinRunTime => _hasMetMinRunTime ??= _status is not { State: UpdateState.Updating }
         || Monitor < MinRunTime || _plan.Active.Any(HasServedMinRunTime);
 
@@ -281,7 +283,7 @@ internal sealed class UpdateProgress
     private bool IsFailedUpdateTask(ServiceTask task) =>
         HasNewTemplate(task) && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
 
-    /// <summary>The update has failed, and its task does not run. The slot returns to the previous template.</summary>
+    /// <summary>Whether the update failed before this task ran. Its slot then returns to the old template.</summary>
     public bool IsAbandonedTask(ServiceTask task) =>
         _status is { State: UpdateState.Paused, HasFailed: true, From: not null } && HasNewTemplate(task)
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
@@ -323,14 +325,14 @@ internal sealed class UpdateProgress
         return [SetStatus(paused with { State = UpdateState.Paused, HasFailed = true })];
     }
 
-    /// <returns>null unless the update has failed; a lack of nodes comes first, as it makes tasks fail too</returns>
+    /// <returns>null unless the update failed. Placement is checked first, as it also causes task failures.</returns>
     private string? FailureReason() => PlacementFailure() ?? TaskFailure() ?? PeerFailure();
 
     private string? PlacementFailure()
     {
         if (_noNodeReason is not null && _plan.IsDue(_startedAt!.Value + Deadline))
             return $"because {_noNodeReason}";
-        var hasLostReplica = _status!.State == UpdateState.Updating && _plan.Active.Any(HasLostItsPredecessor);
+        var hasLostReplica = _status!.State == UpdateState.Updating && _plan.Active.Any(HasLostReplica);
         return hasLostReplica && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec))
             ? "because a task has ended, and no node meets the new constraints"
             : null;
@@ -342,7 +344,7 @@ internal sealed class UpdateProgress
         if (!(failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status!.Slots))
             return null;
         var lastFailed = LastFailed(failed);
-        // Database cluster members that reject peers with other settings never become ready one at a time.
+        // Some clustered databases reject peers with different settings, so a member updated alone never becomes ready.
         var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
             && !DatabasePeers.OthersOf(_plan.State, _service).IsEmpty;
         return $"due to failure or early termination of task {lastFailed.Id}{ErrorSuffix(lastFailed)}"
@@ -356,17 +358,18 @@ internal sealed class UpdateProgress
             ? $"due to failure of the update of {peer.Spec.Name}, which has the same image. {UpdateTogether}"
             : null;
 
-    /// <summary>The new task finds no node, and its predecessor has ended. Only a failed update restores it.</summary>
-    private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsUnschedulable(task)
+    /// <summary>Whether the new task is unschedulable, and the old task that it replaces has ended. The replica then
+    /// stays down unless the update is marked as failed, which restores the old template.</summary>
+    private bool HasLostReplica(ServiceTask task) => HeldResources.IsUnschedulable(task)
         && _upToDate.Includes(task) && task.Restart is { } restart
         && _plan.Find(restart.Replaces) is { RunningSince: not null } old && old.Status.State.IsTerminal()
         && !_upToDate.Includes(old);
 
-    /// <summary>One task for each slot in which a new one has failed.</summary>
+    /// <summary>One task for each slot in which the update has failed.</summary>
     private ServiceTask[] FailedTasks() =>
         [.. _plan.Active.Where(task => FailureAt(task) is not null).DistinctBy(task => task.SlotKey)];
 
-    /// <summary>The task whose error is reported: that of the latest failure, which may have been replaced.</summary>
+    /// <summary>The task that failed last, whose error is reported. It may have been replaced already.</summary>
     private ServiceTask LastFailed(ServiceTask[] failed)
     {
         var task = failed.MaxBy(FailureAt)!;
@@ -393,7 +396,7 @@ internal sealed class UpdateProgress
 
     private int SlotCount => _plan.Active.DistinctBy(task => task.SlotKey).Count();
 
-    /// <summary>One task for each slot with the new template, so earlier canaries count after a resumption.</summary>
+    /// <summary>One task for each slot that has the new template, including canaries from before a pause.</summary>
     private List<ServiceTask> UpdatedSlots() =>
         _startedAt is null ? [] : [.. _plan.Active.Where(HasNewTemplate).DistinctBy(task => task.SlotKey)];
 
@@ -426,9 +429,9 @@ internal sealed class UpdateProgress
     /// <summary>If the policy tolerates failures, slots whose new task has failed do not delay completion.</summary>
     private bool HasUnfinishedSlot(ServiceTask[] failed)
     {
-        var stuck = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
+        var skippedSlots = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
             .Select(task => task.SlotKey).ToHashSet();
-        return _plan.Active.Any(task => IsUnfinished(task) && !stuck.Contains(task.SlotKey));
+        return _plan.Active.Any(task => IsUnfinished(task) && !skippedSlots.Contains(task.SlotKey));
     }
 
     private UpdateStatus AwaitingPromotion(UpdateStatus status)
@@ -455,7 +458,7 @@ internal sealed class UpdateProgress
             : $"{done}, but {failed.Length} of its tasks failed, the last one{ErrorSuffix(LastFailed(failed))}");
     }
 
-    /// <summary>A global task on a node that its own spec allows, but that it must leave under the new spec.</summary>
+    /// <summary>Whether a global service's task must leave its node only because of the new spec.</summary>
     private bool IsExcludedByUpdate(ServiceTask task) =>
         GlobalTasks.ExclusionOf(_plan.State, task, _service.Spec) is not null
         && PlacementFit.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
@@ -468,13 +471,13 @@ internal sealed class UpdateProgress
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
             return false;
         var hasOutlastedMonitor = !task.Status.AwaitsMinReady && task.Meta.UpdatedAt - task.RunningSince >= Monitor;
-        // A pod that restarts in place never ends.
+        // A pod that restarts in place never reaches a terminal state, so its restart counts as the failure.
         if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
             return true;
         if (!task.Status.State.IsTerminal())
             return HasMissedDeadline(task);
-        var hasCompletedForGood = task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task);
-        return TaskEnds.CountsAsFailure(task) && !hasOutlastedMonitor && !hasCompletedForGood;
+        var hasFinallyCompleted = task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task);
+        return TaskEnds.CountsAsFailure(task) && !hasOutlastedMonitor && !hasFinallyCompleted;
     }
 
     private bool HasMissedDeadline(ServiceTask task)
@@ -490,7 +493,7 @@ internal sealed class UpdateProgress
     private DateTimeOffset StopDueAt(ServiceTask stopping) => stopping.Meta.UpdatedAt
         + (_plan.State.SpecOf(stopping).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
 
-    /// <summary>The start of the task's deadline. Restart delays and waits for lower slots do not count.</summary>
+    /// <summary>When the readiness deadline starts to run: after any restart delay or wait for lower slots.</summary>
     private DateTimeOffset UnreadySince(ServiceTask task)
     {
         if (task.Status.State == TaskState.Running || (_plan.IsOrdered && OrderedStart.IsFirst(task)))
@@ -507,7 +510,7 @@ internal sealed class UpdateProgress
         _ => "",
     };
 
-    /// <summary>The slot's update is incomplete. A task that has ended is complete if it is not restarted.</summary>
+    /// <summary>Whether the task is out of date, or is expected to serve but does not yet.</summary>
     private bool IsUnfinished(ServiceTask task) => !IsNodeBlocked(task)
         && (!_upToDate.Includes(task) || (!task.Status.IsServing && !Restarts.IsFinal(_plan.State, task)));
 

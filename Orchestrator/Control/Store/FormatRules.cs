@@ -8,7 +8,6 @@ namespace Orchestrator.Control.Store;
 /// </summary>
 public static class FormatRules
 {
-    /// <summary>The lowest format that can represent the whole transaction.</summary>
     public static int Of(Transaction transaction)
     {
         var format = Math.Max(transaction.Format, Formats.Lowest);

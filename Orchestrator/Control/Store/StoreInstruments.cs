@@ -2,8 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Metrics of the replicated store.</summary>
-/// <remarks>Reads take no lock, so Docker's read latency metrics have no counterpart.</remarks>
+/// <summary>Reads take no lock, so Docker's read latency metrics have no counterpart here.</summary>
 internal static class StoreInstruments
 {
     public static readonly Histogram<double> Writes = Instruments.DurationHistogram(

@@ -9,10 +9,10 @@ public enum FailoverPolicy
 {
     Never,
 
-    /// <summary>When the node is down, drained, removed or excluded by constraints: the cluster's setting.</summary>
+    /// <summary>Set by the cluster's label: if the node is down, drained, removed or excluded by constraints.</summary>
     NodeLost,
 
-    /// <summary>Whenever the node cannot take the task, and when the volume is missing: a service's opt-out.</summary>
+    /// <summary>Set by a service's label: if the node cannot run the task, or if the volume is missing.</summary>
     Always,
 }
 

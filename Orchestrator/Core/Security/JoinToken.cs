@@ -41,7 +41,6 @@ public sealed class JoinToken
         return token is not null;
     }
 
-    /// <summary>Whether the token was created for the cluster with this CA.</summary>
     public bool IsFor(X509Certificate2 ca) => _digest == DigestOf(ca);
 
     /// <summary>The role that the token grants; null if it is not this cluster's. Compares in constant time.</summary>

@@ -44,10 +44,10 @@ public sealed class StoredNodeFile(string dataDirectory)
 {
     private readonly string _path = Path.Combine(dataDirectory, "node.json");
 
-    /// <summary>The record of a membership that was ended on purpose. It prevents an unattended join.</summary>
+    /// <summary>This file records that the host left its cluster on purpose. It prevents automatic joins.</summary>
     public string FormerPath { get; } = Path.Combine(dataDirectory, "former-node.json");
 
-    /// <summary>Checks in the order of <see cref="MarkLeft"/>, so a concurrent rename cannot hide both files.</summary>
+    /// <summary>The order matters: a concurrent rename by <see cref="MarkLeft"/> must not hide both files.</summary>
     public bool IsNewHost => !File.Exists(_path) && !File.Exists(FormerPath);
 
     public bool HasLeft => !File.Exists(_path) && File.Exists(FormerPath);

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
 /// The manager side of the agent protocol, like SwarmKit's dispatcher. Each agent has a session, which sends pending
-/// changes when it is woken. Create one for each leadership term, and run it once: it serves agents only meanwhile.
+/// changes when it is woken. Create one for each leadership term. It serves agents only during its single run.
 /// </summary>
 public sealed class Dispatcher
 {
@@ -161,7 +161,7 @@ public sealed class Dispatcher
         }
     }
 
-    /// <summary>Rebuilds the table while a domain moves between services (a handover), which can time out.</summary>
+    /// <summary>Rebuilds the route table periodically while a domain changes service, to detect a timeout.</summary>
     private async Task ExpireDomainMovesAsync(CancellationToken ct)
     {
         while (true)
@@ -173,7 +173,7 @@ public sealed class Dispatcher
     }
 
     /// <summary>Sends network changes to the nodes: the first at once, and those that follow in batches.</summary>
-    /// <param name="sent">the routes last sent; their whole table would keep an old state in memory</param>
+    /// <param name="sent">the routes last sent; not a route table, which would keep an old state in memory</param>
     private async Task BroadcastAsync(Routes sent, CancellationToken ct)
     {
         while (true)

@@ -17,7 +17,7 @@ public interface IImageStore
     /// <summary>Newest first.</summary>
     ImmutableArray<PushedImage> Pushed { get; }
 
-    /// <summary>The images that this node cannot pull, and requests from other nodes.</summary>
+    /// <summary>The images that this node cannot pull, and has therefore requested from other nodes.</summary>
     IEnumerable<PeerImage> Requested { get; }
 
     /// <summary>Where the engine stores images and containers; empty until it has responded.</summary>
@@ -40,18 +40,18 @@ public interface IImageStore
     Task<ImageExport> ExportAsync(
         ImageStreamRequest request, Stream scratch, Action<long> reserve, CancellationToken ct);
 
-    /// <summary>Ends the wait of the tasks that need the image.</summary>
+    /// <summary>Reports that the image cannot be supplied, so that its tasks stop waiting for it.</summary>
     void Reject(ImageStreamRequest request);
 
     Task UntagAsync(string tag, CancellationToken ct);
 
-    /// <summary>Forgets the images that were removed externally, or loads them from their archives.</summary>
+    /// <summary>Restores externally removed images from their archives, and forgets those without one.</summary>
     Task RefreshAsync(CancellationToken ct);
 
     /// <summary>Protects the needed pushed images from <c>docker image prune</c>, and releases all others.</summary>
     Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct);
 
-    /// <summary>Keeps archives outside the engine of these pushed images, and of no others.</summary>
+    /// <summary>Archives these pushed images outside the engine, and deletes the archives of all others.</summary>
     /// <param name="hasSpace">whether a directory has this many free bytes</param>
     Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct);
 

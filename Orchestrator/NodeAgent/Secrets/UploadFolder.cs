@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Secrets;
 
 /// <summary>
-/// Holds one container's uploads (secrets that bundle a client's project files) in memory: unpacked if they are mounted
-/// read-only, and otherwise as they were sent, so that a volume can be filled without the managers.
+/// Keeps one container's uploads (secrets that bundle a client's project files) in memory. Read-only mounts are
+/// unpacked. Other uploads stay packed, so that a volume can be populated while the managers are unreachable.
 /// </summary>
 internal sealed class UploadFolder(string path, ContainerSpec container)
 {
@@ -14,7 +14,7 @@ internal sealed class UploadFolder(string path, ContainerSpec container)
 
     public ImmutableArray<FileReference> Secrets { get; } = [.. container.Secrets.Where(Uploads.IsUpload)];
 
-    /// <summary>The folder appears complete or not at all.</summary>
+    /// <summary>Creates the folder atomically.</summary>
     /// <param name="bundles">the data of <see cref="Secrets"/></param>
     public void Write(IEnumerable<ReadOnlyMemory<byte>> bundles)
     {

@@ -13,7 +13,6 @@ using Orchestrator.NodeAgent.Volumes.Moves;
 
 namespace Orchestrator.NodeAgent.Streams;
 
-/// <summary>The agent's handler for each kind of <see cref="StreamRequest"/>.</summary>
 internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, ImageAgent images)
 {
     private readonly TaskLogReader _reader = new(agent, runners);

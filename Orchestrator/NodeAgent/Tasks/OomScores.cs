@@ -3,14 +3,14 @@ using System.Globalization;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Makes the kernel kill a task above its memory reservation before one within it. The kernel ranks a process by its
-/// share of the memory in thousandths, plus its adjustment.
+/// Computes <c>oom_score_adj</c>, so that the OOM killer prefers tasks that exceed their memory reservation. The kernel
+/// scores a process by its share of the memory in thousandths, plus this adjustment.
 /// </summary>
 internal static class OomScores
 {
     private const long Scale = 1000;
 
-    /// <summary>Keeps the order if tasks have less memory than the host, such as under a cgroup limit.</summary>
+    /// <summary>Extra protection, needed if tasks can use only part of the host's memory, as in a cgroup.</summary>
     private const long Margin = 250;
 
     /// <summary>At -1000, the kernel could not even enforce the task's own memory limit.</summary>

@@ -159,7 +159,6 @@ internal sealed class RaftCore
         _state.Leading?.OnDurable();
     }
 
-    /// <summary>Reports that the state machine has applied all entries up to <paramref name="index"/>.</summary>
     public void Applied(ulong index) => _state.SetApplied(index);
 
     /// <summary>All entries, committed or not, after the given applied index.</summary>

@@ -9,8 +9,8 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet, each step for all of them. A claim is
-/// this command's lock on a Swarm service, stored in a label. Binding pins data to its node.</summary>
+/// <summary>Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet. Each step covers all services before the
+/// next begins. The command locks each Swarm service through a label; see <see cref="CutoverClaim"/>.</summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
     private Invocation Run => import.Run;
@@ -45,7 +45,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         {
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
-            // Hold is a constraint that no node meets, so Swarm stops the tasks.
+            // Locks the service, and adds a constraint that no node meets, so that Swarm stops the tasks.
             await import.Old.ClaimAsync(
                 move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
         }
@@ -56,13 +56,14 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             var old = await import.Old.ReadTasksAsync(token);
             return plan.LingeringTasks(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
         }, ct);
-        // Resumes the nodes that a rollback paused, but only for per-replica data: other stacks may need theirs paused.
+        // Resumes the nodes that a rollback paused, only if a service has per-replica data. Otherwise the nodes may be
+        // paused for another stack.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
             await import.Old.PauseOnlyAsync([], ct);
     }
 
-    /// <summary>Checks the claim before and after the creation. A rollback takes the claim before it lists swarmnet's
-    /// services, so either it finds the new service, or the second check fails.</summary>
+    /// <summary>Checks the lock before and after the creation. A concurrent rollback takes the lock before it lists
+    /// swarmnet's services, so either it finds the new service, or the second check fails.</summary>
     private async Task CreateAsync(ServiceMove move, string? credentials, CancellationToken ct)
     {
         import.Log($"Creating service {move.Old.Name}");
@@ -76,7 +77,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         throw CutoverClaim.ClaimLost(move.Old);
     }
 
-    /// <summary>Ties host paths to their node. Unlike a constraint, a binding survives the next deployment.</summary>
+    /// <summary>Pins host paths to the node with their data. Unlike a constraint, this survives a deployment.</summary>
     private async Task BindPathsAsync(ServiceMove move, CancellationToken ct)
     {
         var paths = TaskStorage.Of(move.Old, cluster).Where(storage => storage.Kind == StorageKind.HostPath)
@@ -107,7 +108,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task WatchAsync(CancellationToken ct)
     {
         var running = plan.Services.Where(move => move.Record.Running > 0).Select(move => move.Old).ToList();
-        // A global service that gets no task counts as converged, but these ran in Swarm.
+        // A global service without tasks counts as converged. These had tasks in Swarm, so wait until they get one.
         if (running.FindAll(service => service.IsGlobal) is [_, ..] global)
             await WaitForTasksAsync(global, ct);
         foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))

@@ -2,7 +2,6 @@ using Orchestrator.Client.Kubernetes;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Identifies a Kubernetes object within a namespace.</summary>
 internal sealed record KubeName(KubeKind Kind, string Name)
 {
     /// <summary>The value of <see cref="ManifestLabels.Origin"/>.</summary>

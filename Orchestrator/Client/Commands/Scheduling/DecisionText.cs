@@ -17,7 +17,6 @@ internal static class DecisionText
             WriteRejected(output, rejected);
     }
 
-    /// <summary><c>1 task</c>, <c>2 tasks</c></summary>
     public static string Count(int number, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{number} {noun}{(number == 1 ? "" : "s")}");
 

@@ -95,7 +95,6 @@ internal sealed class ManifestStack
         return ExitCode.Ok;
     }
 
-    /// <summary>Reads all namespaces, and changes nothing.</summary>
     private async Task<(TargetNamespaces Targets, IReadOnlyList<NamespaceStep> Steps)> ReadAsync(CancellationToken ct)
     {
         var targets = await TargetNamespaces.ReadAsync(_run, ct);

@@ -2,7 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>Queries that tolerate a missing volume. A copy is its data on one node, and stale once replaced.</summary>
+/// <summary>Volume queries that tolerate a missing volume. A copy is a volume's data on one node.</summary>
 internal static class VolumeCalls
 {
     /// <returns>none if the volume does not exist</returns>
@@ -12,7 +12,7 @@ internal static class VolumeCalls
     public static Task<ClusterVolumeDto?> FindAsync(ApiClient api, string name, CancellationToken ct) =>
         OptionalCall.TryAsync(() => api.GetVolumeAsync(name, ct), e => e.ExitCode == ExitCode.NotFound);
 
-    /// <param name="copies">copies that are stale or about to become stale</param>
+    /// <param name="copies">copies that have been replaced, or are about to be</param>
     public static string OlderNodeWarnings(IEnumerable<VolumeCopyDto> copies) => string.Concat(
         copies.Select(copy => copy.OlderNodeWarning).OfType<string>().Distinct().Select(text => $"Warning: {text}.\n"));
 }

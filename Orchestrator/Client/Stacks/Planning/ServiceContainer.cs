@@ -84,7 +84,6 @@ internal static class ServiceContainer
         return labels;
     }
 
-    /// <summary>A string is split by shell rules; a list is used unchanged.</summary>
     public static IReadOnlyList<string>? CommandLine(Section service, string key)
     {
         if (service.Find(key) is not YamlText text)

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>A chart annotation: a service's deployments and scaling in one time step. Stored as laid out.</summary>
+/// <summary>A chart annotation for a service's deployments and scaling in one time step. Stored as raw bytes.</summary>
 /// <param name="Time">the time of the last change, in Unix seconds</param>
 /// <param name="Revision">the revision of the last deployment; 0 without one</param>
 /// <param name="From">replicas before the first scaling</param>

@@ -9,9 +9,9 @@ public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComman
 
 /// <summary>
 /// The state machine of a volume move. As in live migration, data is copied in passes while the tasks run (Copying,
-/// Waiting). Then the tasks stop (Stopping), a final pass copies the rest (Finishing), the volume switches to the
-/// target, and the tasks start there (Starting). An interruption returns to Preparing. A "copy" is a volume on one
-/// node; a lock ("hold") reserves the source and target copies meanwhile. Pure; one instance for each decision.
+/// Waiting). Then the tasks stop (Stopping), and a final pass copies the rest (Finishing). After the cutover, the tasks
+/// start on the target (Starting). An interruption returns to Preparing. A copy is a volume's data on one node. The
+/// source and target copies are locked (<see cref="VolumeHold"/>) meanwhile. Pure; one instance for each decision.
 /// </summary>
 /// <param name="transfer">null if this leader has no streams for the move</param>
 public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
@@ -46,14 +46,14 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private TimeSpan TimeInPhase => now - move.PhaseSince;
 
-    /// <summary>The previous leader's clock may have been ahead.</summary>
+    /// <summary>An absolute value, because the previous leader's clock may have been ahead.</summary>
     private TimeSpan SinceUpdate => (now - move.Meta.UpdatedAt).Duration();
 
     public MoveDecision Decide()
     {
         if (!move.IsBeforeSwitch)
-            return AfterSwitch();
-        if (move.IsCancelRequested || IsDrainWithdrawn())
+            return AfterCutover();
+        if (move.IsCancelRequested || IsDrainCancelled())
             return End(VolumeMovePhase.Cancelled, "");
         // Permanent failures are checked before the interruptions, which are retried.
         if (LostCopyError() is { } lost)
@@ -67,10 +67,10 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         return transfer is null ? OpenTransfer() : Advance(transfer);
     }
 
-    private bool IsDrainWithdrawn() =>
+    private bool IsDrainCancelled() =>
         move.Drain.Length > 0 && state.Node(move.Source) is { } source && Draining.MoveRequestOf(source) is null;
 
-    private MoveDecision AfterSwitch()
+    private MoveDecision AfterCutover()
     {
         if (transfer is not null)
             return new([], TransferCommand.Close);
@@ -97,12 +97,13 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         {
             VolumeMovePhase.Copying when IsWorthAnotherPass(status) => new([], TransferCommand.Pass),
             VolumeMovePhase.Stopping => AwaitStop(),
-            VolumeMovePhase.Finishing => status.IsFinal ? Switch() : new([], TransferCommand.FinalPass),
+            VolumeMovePhase.Finishing => status.IsFinal ? CutOver() : new([], TransferCommand.FinalPass),
             _ => StopTasks(status), // Copying with no further pass, or Waiting
         };
     }
 
-    /// <summary>The commit proves that this attempt is still current after its receiver replaced all others.</summary>
+    /// <summary>The receiver may write only after this change commits. The commit proves that the attempt is still the
+    /// current one, after its receiver has replaced those of all other attempts.</summary>
     private MoveDecision BeginAttempt(TransferStatus status) => new([Update(WithPhase(VolumeMovePhase.Copying) with
     {
         Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
@@ -187,14 +188,14 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         return late is null ? MoveDecision.Nothing : Fail($"task {state.NameOf(late)} did not stop in time");
     }
 
-    private MoveDecision Switch()
+    private MoveDecision CutOver()
     {
         // An unresponsive node soon becomes ready or down.
         if (UnreadyNode() is not null)
             return MoveDecision.Nothing;
         if (ValidationError() is { } error)
             return Fail(error);
-        // The node could resume a suspended task on the old copy, so it is evicted. This restarts the stop timeout.
+        // Evicts suspended tasks, which the source node could resume on the old copy. The stop timeout starts again.
         if (Suspensions.EvictMountingTasks(state, Sources, now) is { IsEmpty: false } evictions)
             return new([Update(WithPhase(VolumeMovePhase.Finishing)), .. evictions]);
         if (MountingTasks().Any())
@@ -220,11 +221,11 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private static bool IsYetToStart(ServiceTask task) => // Run: 0 excludes jobs
         task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task);
 
-    /// <summary>A bound copy serves every task that mounts its name; any other only the replicas it lists.</summary>
+    /// <summary>A bound copy is used by every task that mounts its name; a per-node copy only by its slots.</summary>
     private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.Of(state, task).Any(mount =>
         copies.Any(copy => copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
 
-    /// <summary>The tasks run on the source again, and the next attempt keeps the data that has arrived.</summary>
+    /// <summary>Resumes the tasks on the source, and retries. The next attempt reuses the transferred data.</summary>
     private MoveDecision Interrupt(string reason)
     {
         var isPreparing = move.Phase == VolumeMovePhase.Preparing;
@@ -244,7 +245,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private MoveDecision End(VolumeMovePhase phase, string message)
     {
         var isSourceIntact = IsSourceIntact();
-        // If the source is damaged, the target's partial data may be all that is left. It has none before an attempt.
+        // If the source is damaged, the partial data that an attempt has sent to the target may be all that is left.
         var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
         foreach (var copy in Sources.Concat(Targets))
             if (keepsTargets)
@@ -271,7 +272,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private MoveDecision Expire()
     {
-        // Detaches the record from a finished drain, because a later drain may have the same request.
+        // Clears the reference to a finished drain, so that a later drain with the same request does not match it.
         if (move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move))
             return new([Update(move with { Drain = "" })]);
         var isExpired = TimeInPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move);

@@ -15,8 +15,8 @@ internal static class AuthorRestrictions
         | (caller.Has(Processes, ns) ? 0 : HostRestrictions.NoProcessRuntime);
 
     /// <summary>
-    /// Restrictions outlast a change by an administrator, because the tasks still run what the restricted author chose.
-    /// Only replacing the mounts lifts the volume restriction. A caller who only scales the service adds none.
+    /// The restrictions after an update. They survive an administrator's change, because the tasks still run the
+    /// restricted author's code. Only replacing the mounts lifts the volume restriction. Scaling adds no restriction.
     /// </summary>
     /// <param name="lacked">the restrictions for the permissions that the caller lacks</param>
     /// <param name="next">the new spec; it has restrictions only if it comes from a stored revision</param>
@@ -34,8 +34,8 @@ internal static class AuthorRestrictions
     }
 
     /// <summary>
-    /// The mounts have changed, and no container keeps the same mounts with a named volume. Docker clients do not show
-    /// the other containers of a pod, so changing one container must not approve the volumes of another.
+    /// Whether the mounts have changed, and no container with a named volume has kept its mounts. Docker clients show
+    /// only a pod's main container, so changing one container must not approve the volumes of another.
     /// </summary>
     private static bool ReplacesMounts(TaskTemplate old, TaskTemplate next) =>
         !Same(old.AllMounts(), next.AllMounts()) && !next.AnyContainer(container =>

@@ -44,7 +44,8 @@ internal static class ContainerList
             http, containers.OrderByDescending(container => container.Number("Created")).Take(limit).ToJson());
     }
 
-    /// <summary>Fails for Compose: seeing no mounts, it would recreate containers and lose anonymous volumes.</summary>
+    /// <summary>Rejects Compose requests: the last known containers lack their mounts, so Compose would recreate them
+    /// and lose their anonymous volumes.</summary>
     private static JsonNode[] OfUnreachable(
         StateSnapshot state, NodeEngine engine, string error, ListFilters filters, bool all)
     {
@@ -72,7 +73,7 @@ internal static class ContainerList
     private static async Task<JsonNode[]> ReadAsync(HttpContext http, EngineView view, NodeEngine engine, string target)
     {
         var list = await engine.GetAsync(target, http.RequestAborted, http.Version());
-        // A pod is shown by its main container. An inert container is an internal one that is never started.
+        // Without --all, only a pod's main container is listed. Internal containers that never start are always hidden.
         JsonNode[] containers =
         [
             .. list.Items().Where(container => (http.Flag("all") || !IsNonMainContainer(container))

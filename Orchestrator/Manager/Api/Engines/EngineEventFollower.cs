@@ -15,8 +15,8 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
 
     private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
 
-    /// <summary>The Docker socket that tasks mount always gets engine events; swarmnet's own only on request.</summary>
-    /// <remarks>Released clients expect only cluster events there.</remarks>
+    /// <summary>Whether to include engine events. The Docker socket that tasks mount always includes them. swarmnet's
+    /// own socket does so only on request, because released clients expect only cluster events there.</summary>
     public static bool IsRequested(HttpContext http, EngineView view, ListFilters filters) =>
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
         && (RawConnection.KindOf(http) != ApiSocketKind.Own || SelectsEngineEvents(http, filters));
@@ -32,7 +32,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             throw error;
     }
 
-    /// <summary>Ends when this host's engine disconnects. On a cluster, reconnects until <c>until</c>.</summary>
+    /// <summary>Outside a cluster, ends when the engine disconnects. In one, reconnects until <c>until</c>.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var until = http.Timestamp("until") ?? DateTimeOffset.MaxValue;

@@ -22,7 +22,6 @@ internal sealed class LogResponse(
         var typed = (http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest) >= ApiVersions.TypedLogs;
         await Respond.BeginAsync(http, format.Framed && typed ? FramedType : RawType);
         using var buffer = new PooledBuffer();
-        // A terminal's output has no lines.
         await using var source = (format.Framed ? LongLines.JoinAsync(lines, ct) : lines).GetAsyncEnumerator(ct);
         while (await NextAsync(source, buffer, ct))
             if (search?.Matches(source.Current) != false)
@@ -68,7 +67,6 @@ internal sealed class LogResponse(
             _problems.Add($"{NameOf(line)}: {System.Text.Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')}");
     }
 
-    /// <summary>For example <c>web.1 on host2</c>.</summary>
     private string NameOf(LogLine line)
     {
         var state = store.Current;

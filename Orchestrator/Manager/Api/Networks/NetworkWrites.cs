@@ -41,11 +41,10 @@ internal static class NetworkWrites
     {
         var network = Lookups.Network(manager.State, name);
         NetworkPrivileges.RequireToRemove(manager.Caller, network);
-        var id = network.Id;
         // After either timeout, the error names the remaining users.
-        await manager.WaitUntilAsync(state => !MayBeDetaching(state, id), DetachmentDelay, ct);
-        await manager.WaitUntilAsync(state => !AreUsersStopping(state, id), StopTimeout, ct);
-        await manager.CommitAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
+        await manager.WaitUntilAsync(state => !MayBeDetaching(state, network.Id), DetachmentDelay, ct);
+        await manager.WaitUntilAsync(state => !AreUsersStopping(state, network.Id), StopTimeout, ct);
+        await manager.CommitAsync(state => Removal(state, Lookups.Network(state, network.Id.Value)), ct);
     }
 
     /// <summary>Removes unused networks, except the ingress network and shared ones, and returns their names.</summary>

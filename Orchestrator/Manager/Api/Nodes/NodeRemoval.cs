@@ -8,14 +8,14 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>Warns about the local volumes and bind mounts of a node to be removed. No data is deleted, and tasks that
-/// need it wait until the host joins again. A copy is a volume's record for one node. Pure.</summary>
+/// need it wait until the host rejoins. A <see cref="Volume"/> is one node's copy of a named volume. Pure.</summary>
 internal static class NodeRemoval
 {
     /// <param name="state">covers all namespaces</param>
     public static NodeRemovalDto Check(StateSnapshot state, Node node, Caller caller)
     {
         var view = new VolumeView(state);
-        // A volume counts as missing only on a connected node: otherwise the node's last report may predate it.
+        // Skips missing volumes only if the node is connected. Otherwise its last report may predate their creation.
         var copies = state.VolumesOn(node.Id)
             .Where(copy => copy.IsActive && !(node.IsReady && view.IsMissing(copy))
                 && caller.Has(new Permission(Verb.Read, "volume"), Namespaces.FromStored(copy.Namespace)))

@@ -10,7 +10,6 @@ internal readonly record struct RemainingVoters(int All, int Reachable)
     /// <summary>How many more voters may fail; negative means loss of quorum.</summary>
     public int Margin => Reachable - Quorum;
 
-    /// <summary>A sentence for error messages.</summary>
     public string Text => $"{All} {(All == 1 ? "manager" : "managers")} would remain, {Reachable} reachable: "
         + Margin switch
         {

@@ -46,7 +46,6 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
     /// <summary>Why the log is incomplete; empty if it is complete or has not ended yet.</summary>
     public string GapReason { get; private set; } = "";
 
-    /// <summary>Requests the logs. A failure is reported in <see cref="GapReason"/>.</summary>
     public async Task OpenAsync(ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct)
     {
         var request = new TaskLogsRequest

@@ -3,7 +3,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Whether a Docker engine is usable, with a reason for the user.</summary>
 public readonly record struct DockerProbe(bool Usable, string Reason)
 {
-    /// <summary>Long: the result selects the runtime for good, and a starting engine queries its components.</summary>
+    /// <summary>Generous, because the runtime is chosen only once, and a starting engine responds slowly.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(20);
 
     /// <param name="endpoint"><c>unix:///path</c></param>

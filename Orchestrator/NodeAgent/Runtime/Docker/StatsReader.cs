@@ -14,11 +14,10 @@ internal static class StatsReader
     {
         var memory = stats.MemoryStats ?? new MemoryStats();
         var limit = Number(memory.Limit);
-        var limited = hostMemory == 0 || limit < hostMemory;
         return new ContainerStats(
             Number(stats.CPUStats?.CPUUsage?.TotalUsage),
             Number(InUse(memory)),
-            limited ? limit : 0,
+            hostMemory == 0 || limit < hostMemory ? limit : 0,
             Number(stats.PidsStats?.Current))
         {
             Disk = stats.BlkioStats?.IoServiceBytesRecursive is { } devices

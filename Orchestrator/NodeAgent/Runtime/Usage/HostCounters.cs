@@ -65,8 +65,8 @@ internal sealed class HostCounters(KernelFiles files)
         (_interfaces, _offset) = (found, new(before.In - after.In, before.Out - after.Out));
     }
 
-    /// <summary>Veth pairs, bridges, bonds, tunnels and virtual functions attached to another device repeat a device's
-    /// traffic. A container has no device: there, the interface of its first route counts.</summary>
+    /// <summary>Selects physical interfaces. Veth pairs, bridges, bonds, tunnels and enslaved virtual functions would
+    /// count their traffic twice. A container has none, so the interface of its first route is used instead.</summary>
     private string[] FindInterfaces()
     {
         string[] physical =

@@ -5,9 +5,9 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
 /// <summary>
-/// The frames of a volume transfer, with the data frames as a byte stream. It blocks, and so is used only by the
-/// transfer's own thread, which blocks in file system calls anyway. One batch of frames is written while that thread
-/// fills the next.
+/// Sends and receives the frames of a volume transfer, and exposes the data frames as a byte stream. Calls block, so
+/// only the transfer's own thread may use it; that thread blocks in file system calls anyway. Writes are
+/// double-buffered: one batch of frames is sent while the thread fills the next.
 /// </summary>
 internal sealed class TransferChannel(Stream stream, TimeProvider clock, CancellationToken ct) : ForwardStream
 {
@@ -35,7 +35,7 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
 
     public BinaryWriter Writer => field ??= new(this);
 
-    /// <summary>Overtakes data that was not flushed.</summary>
+    /// <summary>Sends the frame at once, possibly ahead of written data that has not been flushed.</summary>
     public void Send(VolumeTransferFrame frame) => Wait(SendAsync(frame));
 
     /// <inheritdoc cref="Send"/>

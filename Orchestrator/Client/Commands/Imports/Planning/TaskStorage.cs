@@ -59,7 +59,8 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         }
     }
 
-    /// <summary>Existing volumes decide (the most local one): engines ignore the options of later mounts.</summary>
+    /// <summary>Classifies a named volume. An engine ignores a mount's options if the volume exists, so existing
+    /// volumes take precedence. If they differ between nodes, the lowest <see cref="StorageKind"/> wins.</summary>
     private static StorageKind KindOf(string name, MountDto mount, NewCluster cluster)
     {
         var kind = cluster.EngineVolumes.Where(volume => volume.Name == name).Select(volume => volume.Driver)
@@ -89,7 +90,6 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
     private static bool UsesPlaceholder(string? text, string field) => text is not null
         && text.Contains("{{", StringComparison.Ordinal) && text.Contains(field, StringComparison.Ordinal);
 
-    /// <summary>Fills in the Go template placeholders for a label, the service's name and the slot number.</summary>
     private static string Expand(string source, OldService service, int slot) => Placeholder().Replace(source, match =>
         match.Groups["label"] is { Success: true } label ? service.Spec.Labels?.GetValueOrDefault(label.Value) ?? ""
         : match.Groups["name"].Success ? service.Name

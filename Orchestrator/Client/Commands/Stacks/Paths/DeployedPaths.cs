@@ -6,19 +6,19 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// How a deployed stack provides its project paths (mount sources relative to the Compose file): as a volume, an upload
-/// (a secret that holds the local files), or a bind mount, whose node is recorded in <see cref="Bindings"/>.
-/// A <c>name</c> is a project path, such as <c>./data</c>; <see cref="PathNames"/> derives object names from it.
+/// Describes how a deployed stack mounts its project paths, which are mount sources relative to the Compose file. Each
+/// is a volume, an upload (a secret that holds the local files), or a bind mount, whose node is in
+/// <see cref="Bindings"/>. Every <c>name</c> parameter, except a service's, is a project path such as <c>./data</c>.
 /// </summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
-    private readonly HashSet<string> _mounted =
+    private readonly HashSet<string> _mountSources =
         [.. services.SelectMany(spec => spec.Mounts()).Select(mount => mount.Source ?? "")];
 
     private readonly HashSet<string> _volumes = [.. volumes];
 
-    private readonly ILookup<string?, (string? Service, FileTargetDto Target)> _uploads = (
+    private readonly ILookup<string?, (string? Service, FileTargetDto Target)> _uploadsBySecret = (
         from spec in services
         from container in spec.TaskTemplate.Containers()
         from secret in container.Secrets ?? []
@@ -27,9 +27,9 @@ internal sealed class DeployedPaths(
 
     public BoundPathsDto Bindings => bindings;
 
-    public bool HasUploadsOrVolumes => _uploads.Count > 0 || MountedVolumePaths.Any();
+    public bool HasUploadsOrVolumes => _uploadsBySecret.Count > 0 || MountedVolumePaths.Any();
 
-    /// <summary>The paths that have volumes, if the stack has no services.</summary>
+    /// <summary>The project paths whose volumes a removed stack left behind. Empty while it has services.</summary>
     public IEnumerable<string> PathsOfRemovedStack =>
         services.Count > 0 ? [] : _volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>();
 
@@ -40,7 +40,7 @@ internal sealed class DeployedPaths(
     {
         var bindings = await run.Api.ListPathsAsync(ct);
         var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
-        // A custom role sees only the volumes that its services mount.
+        // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
         var listed = bindings.AcceptsUploads
             ? await OptionalCall.TryAsync(() => run.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
@@ -53,14 +53,14 @@ internal sealed class DeployedPaths(
 
     public bool HasService(string name) => services.Exists(spec => spec.Name == name);
 
-    public bool HasVolume(string volume) => _volumes.Contains(volume) || _mounted.Contains(volume);
+    public bool HasVolume(string volume) => _volumes.Contains(volume) || _mountSources.Contains(volume);
 
     public bool HasVolumeForPath(string name) => VolumeOf(name) is not null;
 
     public string? VolumeOf(string name) =>
         Array.Find([PathNames.FileVolumeOf(stack, name), PathNames.VolumeOrSecretOf(stack, name)], HasVolume);
 
-    /// <returns>the project path that a service has in a volume at this target, or null</returns>
+    /// <returns>the project path whose volume the service mounts at this target; null if there is none</returns>
     public string? VolumePathAt(string service, string target)
     {
         var mount = services.Find(spec => spec.Name == service)?.Mounts()
@@ -71,7 +71,7 @@ internal sealed class DeployedPaths(
         return isRoot ? root : Path.Join(root == PathNames.ProjectRoot ? "." : root, mount.VolumeOptions.Subpath);
     }
 
-    public bool IsMounted(string volume) => _mounted.Contains(volume);
+    public bool IsMounted(string volume) => _mountSources.Contains(volume);
 
     public IEnumerable<string?> NamesOfServicesWriting(string volume) => services
         .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
@@ -79,22 +79,21 @@ internal sealed class DeployedPaths(
     /// <summary>The targets at which services mount the upload of a path.</summary>
     /// <param name="service">null for all</param>
     public IEnumerable<FileTargetDto> UploadsOf(string name, string? service = null) =>
-        _uploads[PathNames.VolumeOrSecretOf(stack, name)].Where(use => service is null || use.Service == service)
-            .Select(use => use.Target);
+        _uploadsBySecret[PathNames.VolumeOrSecretOf(stack, name)]
+            .Where(use => service is null || use.Service == service).Select(use => use.Target);
 
-    /// <summary>A service has the path as an upload or as a volume.</summary>
     public bool IsInUse(string name) => UploadsOf(name).Any()
-        || _mounted.Contains(PathNames.VolumeOrSecretOf(stack, name))
-        || _mounted.Contains(PathNames.FileVolumeOf(stack, name))
-        || _uploads.Contains(PathNames.EmptyFolderOf(stack, name));
+        || _mountSources.Contains(PathNames.VolumeOrSecretOf(stack, name))
+        || _mountSources.Contains(PathNames.FileVolumeOf(stack, name))
+        || _uploadsBySecret.Contains(PathNames.EmptyFolderOf(stack, name));
 
-    /// <summary>The paths that have volumes and overlap one of these.</summary>
-    public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> names) =>
-    [
-        .. names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths)
-            .Union(_volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>()).Where(HasVolumeForPath)
-            .Where(path => names.Any(name => PathNames.Overlap(name, path))),
-    ];
+    /// <summary>The project paths that have a volume, and equal, contain or lie inside one of the given ones.</summary>
+    public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> names)
+    {
+        var existing = _volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>();
+        var candidates = names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths).Union(existing);
+        return [.. candidates.Where(HasVolumeForPath).Where(path => names.Any(name => PathNames.Overlap(name, path)))];
+    }
 
     /// <summary>The deployed bind mounts that correspond to the plan's project paths.</summary>
     public IEnumerable<BoundPathDto> BindMounts(StackPlan plan)
@@ -115,24 +114,25 @@ internal sealed class DeployedPaths(
             };
     }
 
-    /// <summary>Releases before 0.4 and Docker's client store only the absolute path, so its end is compared.</summary>
+    /// <summary>Finds the project path of a deployed bind mount; null if none matches. Releases before 0.4 and Docker's
+    /// client store only the absolute path, so it is matched by suffix. A path with the same target wins.</summary>
     private static string? MatchBySuffix(StackPlan plan, string? service, MountDto deployed) => (
-        from path in plan.ProjectPaths
-        let targets = PlannedTargets(plan, service, path.Key)
-        from name in PathWithRelatives(path.Value, targets, deployed.Target!)
-        let suffix = SuffixOf(name)
-        let isSameMount = name == path.Value && targets.Contains(deployed.Target!)
+        from planned in plan.ProjectPaths // maps a mount source to its project path
+        let targets = PlannedTargets(plan, service, source: planned.Key)
+        from candidate in CandidatePaths(planned.Value, targets, deployed.Target!)
+        let suffix = SuffixOf(candidate)
+        let isSameMount = candidate == planned.Value && targets.Contains(deployed.Target!)
         where deployed.Source!.TrimEnd('/').EndsWith(suffix, StringComparison.Ordinal)
         where isSameMount || suffix.Length > 0 // an empty suffix would match every path
         orderby isSameMount descending, suffix.Length descending
-        select name).FirstOrDefault();
+        select candidate).FirstOrDefault();
 
     private static List<string> PlannedTargets(StackPlan plan, string? service, string source) =>
         [.. plan.Services.Where(item => item.Spec.Name == service).SelectMany(item => item.Spec.Mounts())
             .Where(mount => mount.Source == source).Select(mount => mount.Target!)];
 
-    /// <summary>The deployed mount may be a parent or a subfolder of the path that the file mounts now.</summary>
-    private static IEnumerable<string> PathWithRelatives(string path, List<string> targets, string deployedTarget) =>
+    /// <summary>The deployed mount may be the planned path, one of its parents, or one of its subfolders.</summary>
+    private static IEnumerable<string> CandidatePaths(string path, List<string> targets, string deployedTarget) =>
         PathNames.WithParents(path).Union(targets.Select(target => PathNames.RelativePath(target, deployedTarget))
             .OfType<string>().Select(subfolder => Path.Join(path, subfolder)));
 

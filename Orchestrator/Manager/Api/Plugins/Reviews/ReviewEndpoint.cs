@@ -20,7 +20,8 @@ internal static class ReviewEndpoint
         .MapPost("/swarmnet/v1/admission/review", http => ReviewAsync(http, context.RequireManager(http)))
         .OnlyReads().Requires(Verb.Plan, "service");
 
-    /// <summary>Admission for the other previews. Clients of this route skip it, as their specs are partial.</summary>
+    /// <summary>Runs admission for other preview routes. A client that has used this route skips admission there,
+    /// because the specs that it sends to them are incomplete.</summary>
     /// <inheritdoc cref="PluginReviews.PreviewAsync"/>
     public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
         HttpContext http, ManagerContext manager, IEnumerable<Change> changes) => http.Flag("skipAdmission")

@@ -62,8 +62,8 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
             || !next.Http.Routes.SequenceEqual(_service.Http.Routes))
             Failures.Clear(); // earlier failures do not apply to a new task or port
 
-        // Hold is the policy for queueing requests while no task is ready. A request that finds the pool empty must
-        // see it, so it is set before the pool changes, and removed afterwards.
+        // Http.Hold is the policy for queueing requests while no task is ready. A request that finds the pool empty
+        // must see that policy, so it is set before the pool changes, and removed only afterwards.
         if (next.Http.Hold is not null)
             _service = next;
         _pool = new BackendPool(
@@ -87,7 +87,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
         Interlocked.Exchange(ref _changed, null)?.SetResult();
     }
 
-    /// <summary>Records a request; true if it follows <see cref="HoldPolicy.QuietTime"/> without any.</summary>
+    /// <summary>Records a request. True if the service was idle for <see cref="HoldPolicy.QuietTime"/>.</summary>
     public bool EndsIdlePeriod(long now) => Interlocked.Exchange(
         ref _idleAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
 
