@@ -33,7 +33,7 @@ public static class BackupScheduler
 
     /// <summary>
     /// Runs after the cluster state is restored. Drops unfinished runs, because repeating a volume restore would
-    /// discard newer data. Restarts the schedules, because an immediate backup of outdated data would be the newest.
+    /// discard newer data. Skips missed backups, because the outdated data would become the newest snapshot.
     /// </summary>
     /// <param name="identity">random; distinguishes this cluster's snapshots from the original cluster's</param>
     public static IEnumerable<Change> AfterClusterRestore(StateSnapshot state, DateTimeOffset now, string identity) =>
@@ -48,7 +48,7 @@ public static class BackupScheduler
             policy => Change.Update(policy with { ScheduledUntil = now })),
     ];
 
-    /// <summary>Times that were missed, for example without a leader, result in one backup.</summary>
+    /// <summary>Queues only one backup for all scheduled times that were missed, such as without a leader.</summary>
     private static ImmutableArray<Change> Schedule(
         BackupCatalog catalog, BackupPolicy policy, DateTimeOffset now, Func<string> ids)
     {
@@ -76,7 +76,7 @@ public static class BackupScheduler
         var isClusterState = volume.Length == 0;
         var isScheduled = hasPolicy && (isClusterState || BackupPolicy.IsTemplate(volume)
             || BackupCatalog.ActiveCopies(state, ns, volume).Length > 0); // the volume exists on some node
-        // The last backup outlives the volume, so that the next backup notices a new volume of that name.
+        // Keep the last backup even after the volume is removed, so that the next backup detects a recreated volume.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
         return runs.Where(run => run.IsFinished).Reverse().Where((run, newerRuns) => run != lastBackup

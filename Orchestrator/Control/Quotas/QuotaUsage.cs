@@ -38,15 +38,15 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
 
     public static long MemoryLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.MemoryBytes ?? 0;
 
-    /// <summary>A reservation may exceed the limit, and keeps other tasks off the node.</summary>
+    /// <summary>Charges the reservation if it exceeds the limit, because no other task can use that capacity.</summary>
     private static long Cpu(ServiceSpec spec) => spec.Template.Peak(
         resources => Math.Max(resources?.Limits?.NanoCpus ?? 0, resources?.Reservations?.NanoCpus ?? 0));
 
     private static long Memory(ServiceSpec spec) => spec.Template.Peak(
         resources => Math.Max(resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0));
 
-    /// <summary>Each task counts with the highest limits in use: old tasks keep theirs in a paused update.</summary>
-    /// <remarks>Only the current spec, the first one, holds ports of the routing mesh.</remarks>
+    /// <summary>Charges every task the highest limits in use, because a paused update keeps old tasks.</summary>
+    /// <remarks>Ingress ports are counted only for the current spec, which is the first.</remarks>
     private static QuotaUsage Of(ServiceSpec[] specs, decimal tasks) => new(
         tasks * specs.Max(Cpu), tasks * specs.Max(Memory), tasks,
         PortCount(specs[0], PublishMode.Ingress) + specs.Max(spec => PortCount(spec, PublishMode.Host)));
@@ -66,7 +66,7 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
         ];
     }
 
-    /// <summary>Includes nodes that are down or drained: they get their task back without a check.</summary>
+    /// <summary>Includes down and drained nodes, because no quota is checked when they get their task back.</summary>
     private static int EligibleNodes(StateSnapshot state, ServiceSpec spec) => state.Nodes.Values.Count(
         node => PlacementFit.Allows(node, spec) && !SecurityFilters.Excludes(spec.Restrictions, node));
 

@@ -8,8 +8,8 @@ internal static class Grants
     /// <summary>Linux's ephemeral port range.</summary>
     private const uint FirstEphemeral = 32_768, LastEphemeral = 60_999;
 
-    /// <summary>The host port ranges to pick from. Sorted by end, because later ranges have more options.</summary>
-    /// <param name="assignsPorts">also picks unspecified ports, as the engine does for tasks without networks</param>
+    /// <summary>The host port ranges, sorted by end so that ranges with fewer alternatives choose first.</summary>
+    /// <param name="assignsPorts">gives an unspecified port the ephemeral range; otherwise the engine picks it</param>
     public static IEnumerable<PortConfig> RangesOf(EndpointSpec endpoint, bool assignsPorts) => endpoint.Ports
         .Where(port => port.Mode == PublishMode.Host)
         .Select(port => assignsPorts && port.Published == 0
@@ -18,7 +18,7 @@ internal static class Grants
         .Where(port => port.PublishedEnd > port.Published)
         .OrderBy(port => port.PublishedEnd).ThenBy(port => port.Published);
 
-    /// <summary>The free amount of one kind. If the kind has named units, only those count, as 1 each.</summary>
+    /// <summary>The free amount of a resource kind. If it has named units, such as GPU IDs, only they count.</summary>
     public static long FreeOf(string kind, NodeResources capacity, NodeUsage usage)
     {
         var (isNamed, free) = (false, 0L);

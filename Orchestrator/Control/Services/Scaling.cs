@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>Matches the slots (replica numbers) to the replica count. New tasks get the lowest free slots.</summary>
 internal static class Scaling
 {
-    /// <summary>Limits the new tasks per decision, and so the transaction size. The next decision continues.</summary>
+    /// <summary>Limits the tasks created per reconciliation, and so the transaction size. The next reconciliation
+    /// creates the remaining ones.</summary>
     public const int MaxNewTasks = 1000;
 
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -30,7 +31,7 @@ internal static class Scaling
             Shrink(plan, TasksToRemove(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
     }
 
-    /// <summary>A task of a removed slot has not stopped yet.</summary>
+    /// <summary>Whether a task of a removed slot is still stopping.</summary>
     public static bool IsRemoving(TaskPlan plan) => plan.Tasks.Any(
         task => task is { Desired: TaskState.Remove, Status.State: >= TaskState.Starting }
             && RollingUpdate.IsStopping(plan.State, task));
@@ -53,8 +54,8 @@ internal static class Scaling
     private static bool IsAtScale(ImmutableArray<ServiceTask> wanted, int replicas) =>
         wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
 
-    /// <summary>Keeps at most two tasks per slot: one that is being replaced ("leaving"), and one other. Otherwise an
-    /// update that supersedes another could leave three.</summary>
+    /// <summary>Keeps at most two tasks per slot: one that is being replaced, and one other. Otherwise an update that
+    /// supersedes an unfinished update could leave three.</summary>
     public static void StopDuplicates(TaskPlan plan, UpdateProgress progress)
     {
         foreach (var slot in plan.Active
@@ -64,8 +65,8 @@ internal static class Scaling
     }
 
     /// <summary>
-    /// Duplicates arise when a committed decision with an unknown outcome is repeated, or when an update pauses while
-    /// a slot has an old and a new task. The best task stays, and finished ones are kept as history.
+    /// Duplicates arise when a write with an unknown outcome is retried although it was committed, or when an update
+    /// pauses while a slot has an old and a new task. The best task stays, and finished ones are kept as history.
     /// </summary>
     private static void KeepOne(TaskPlan plan, UpdateProgress progress, IEnumerable<ServiceTask> slot)
     {
@@ -95,13 +96,13 @@ internal static class Scaling
     {
         if (PrimaryAwaitingHandover(plan, slots) is { } primary)
             slots.Remove(primary.Slot);
-        // All or none, because a gap in the slot numbers would remain if the service grew again meanwhile.
+        // Stop all tasks or none. Otherwise a gap in the slot numbers would remain if the service scaled up meanwhile.
         if (slots.Count > 0)
             plan.TryStop([.. plan.Tasks.Where(t => slots.Contains(t.Slot))], StopCause.ScaleDown, TaskState.Remove);
     }
 
-    /// <summary>A database's primary hands its role over when it stops. It waits until the other removed replicas have
-    /// ended, so that none of them gets the role, and until a remaining replica is ready to take it.</summary>
+    /// <summary>The database primary whose removal must wait, or null. A primary switches over when it stops. The other
+    /// removed replicas must end first, so that none is promoted, and a remaining replica must be ready.</summary>
     private static ServiceTask? PrimaryAwaitingHandover(TaskPlan plan, HashSet<int> slots)
     {
         var primary = plan.Active.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
@@ -120,7 +121,7 @@ internal static class Scaling
     private static IEnumerable<ServiceTask> TasksToRemove(Dictionary<int, ServiceTask[]> slots, int count)
     {
         var perNode = new Dictionary<NodeId, int>();
-        // Counts the running slots of each node 1, 2, …, starting with its primary.
+        // Numbers the running slots on each node from 1, the primary first. A slot that is not running gets MaxValue.
         var nthOnNode = slots.OrderByDescending(slot => HasPrimary(slot.Value)).ThenBy(slot => slot.Key).ToDictionary(
             slot => slot.Key, slot => RunningOn(slot.Value) is { } node ? CountUp(perNode, node) : int.MaxValue);
         return slots

@@ -19,7 +19,8 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         || (IsEquivalent(task) && (task.Status.State.IsTerminal()
             || (task.NodeId is { } id && state.Node(id) is { } node && PlacementFit.Allows(node, service.Spec))));
 
-    /// <summary>The task's old constraints no longer apply, because the current spec allows the node.</summary>
+    /// <summary>Whether an old task may stay on a node that violates the task's constraints. It may if the current
+    /// spec is otherwise equivalent and allows that node.</summary>
     public static bool MayStay(StateSnapshot state, ServiceTask task, Node node) =>
         state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
         && new UpToDate(state, service).IsEquivalent(task) && PlacementFit.Allows(node, service.Spec);
@@ -41,13 +42,15 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         TemplateIdentity.AreEquivalent(old, newest) && Attachments(old).SequenceEqual(Attachments(newest))
         && (state.Format >= Formats.DataSafety || HaveSameAliasesAndPorts(old, newest));
 
-    /// <summary>Managers before 0.4 compare these too. If they see an outdated task, clients wait forever.</summary>
+    /// <summary>Managers before 0.4 also compare aliases and ports. Keeping a task that they consider outdated would
+    /// make clients wait forever.</summary>
     private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
         (first.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
         && first.Template.Networks.Zip(other.Template.Networks)
             .All(pair => pair.First.Aliases.SequenceEqual(pair.Second.Aliases));
 
-    /// <summary>Fixed in a container: its overlays, which may depend on ports, and aliases on other networks.</summary>
+    /// <summary>The network settings that cannot change in an existing container: its overlay networks (publishing a
+    /// port can add ingress), and its other networks with their aliases.</summary>
     private IEnumerable<string> Attachments(ServiceSpec spec) => spec.Template.Networks
         .Where(attachment => state.Network(new NetworkId(attachment.Network))?.Spec.Driver != NetworkSpec.Overlay)
         .SelectMany(attachment => attachment.Aliases.Prepend(attachment.Network))

@@ -5,11 +5,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Keeps a deployment from interrupting a one-shot that an earlier one has started. A one-shot is a service
-/// that runs once to completion, like a Kubernetes Job: an unscheduled job, or a migration. Pure.</summary>
+/// <summary>Keeps a deployment from interrupting a one-shot service that an earlier deployment has started. A one-shot
+/// runs once to completion, like a Kubernetes Job: it is a job without a schedule, or a migration. Pure.</summary>
 public static class OneShots
 {
-    /// <summary>Waiting services poll, because the end of another service's task does not reconcile them.</summary>
+    /// <summary>Waiting services poll, because they are not reconciled when another service's task ends.</summary>
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     public static bool IsOneShot(StateSnapshot state, Service service) =>
@@ -19,7 +19,8 @@ public static class OneShots
     public static bool RunsToCompletion(ServiceSpec spec) =>
         spec.Mode.IsJob || spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;
 
-    /// <summary>A Helm hook, or a service whose completion others await. It probably changes the database.</summary>
+    /// <summary>A migration is a Helm hook, or a service whose completion other services depend on. Such a service
+    /// probably changes a database.</summary>
     public static bool IsMigration(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
@@ -56,7 +57,7 @@ public static class OneShots
     public static string Describe(StateSnapshot state, ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        // Without a newer version, a forced update would run the same one again.
+        // Suggest a forced update only if there is a newer version. Otherwise it would rerun the same one.
         var advice = state.Service(task.ServiceId)?.TemplateRevision == task.Revision
             ? "To stop that run: swarmnet service rm"
             : "To stop that run, and start the new one: swarmnet service update --force";
@@ -64,7 +65,7 @@ public static class OneShots
     }
 
     /// <summary>Makes each changed service wait for its own running one-shot tasks, and for migrations.</summary>
-    /// <param name="before">the stack's namespace; <paramref name="after"/> adds the deployment's changes</param>
+    /// <param name="before">the view of the stack's namespace without the deployment's changes</param>
     public static IEnumerable<Change> WaitForRunning(StateSnapshot before, StateSnapshot after, string stack)
     {
         var oneShots = new StackObjects(before, stack).Services.Where(service => IsOneShot(before, service)).ToList();
@@ -83,12 +84,12 @@ public static class OneShots
             if (awaited.Count > 0 && (old is null ? IsOneShot(after, service) : ReplacesTasks(old, service)))
                 yield return Change.Update(service with
                 {
-                    AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = WithOpenRuns(service, old, awaited),
+                    AwaitedTasks = [.. awaited.Select(task => task.Id)], Job = WithAwaitedRuns(service, old, awaited),
                 });
         }
     }
 
-    /// <summary>Adds that wait to the changes that update one service, such as those of a deploy webhook.</summary>
+    /// <summary>Extends a single service's update, as by a deploy webhook, to wait for running one-shots.</summary>
     public static ImmutableArray<Change> WaitForRunning(
         StateSnapshot state, Service old, ImmutableArray<Change> changes)
     {
@@ -96,16 +97,16 @@ public static class OneShots
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
         foreach (var change in WaitForRunning(state.In(old.Namespace), after.In(old.Namespace), stack))
-            changes = change.Kind == ChangeKind.Require ? changes.Add(change) : WithService(changes, change);
+            changes = change.Kind == ChangeKind.Require ? changes.Add(change) : ReplaceServiceChange(changes, change);
         return changes;
     }
 
-    private static ImmutableArray<Change> WithService(ImmutableArray<Change> changes, Change update) =>
+    private static ImmutableArray<Change> ReplaceServiceChange(ImmutableArray<Change> changes, Change update) =>
         ImmutableArray.CreateRange(changes, entry =>
             entry.Key == update.Key && entry.Value is Service ? entry with { Value = update.Value } : entry);
 
-    /// <summary>Looks the dependents up in the store's reverse index (claims). A rollback removes the dependency on an
-    /// unfinished migration, so old revisions count too if the service can complete.</summary>
+    /// <summary>Finds the specs that depend on the service, in the store's secondary index. If the service runs to
+    /// completion, old revisions count too: a rollback can drop the dependency on an unfinished migration.</summary>
     private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.Claims
         .StartingWith(Claim.OnAwaited(service.Namespace, service.Spec.Name))
         .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
@@ -118,8 +119,8 @@ public static class OneShots
         ? IsUnscheduledJob(next.Spec) && next.Job?.LastRun != old.Job?.LastRun
         : next.TemplateRevision != old.TemplateRevision || next.UpdateStatus?.StartedAt != old.UpdateStatus?.StartedAt;
 
-    /// <summary>Keeps the awaited runs open. A job's new run would otherwise end them and stop their tasks.</summary>
-    private static JobStatus? WithOpenRuns(Service service, Service? old, List<ServiceTask> awaited)
+    /// <summary>Keeps the awaited job runs active. The job's new run would otherwise stop their tasks.</summary>
+    private static JobStatus? WithAwaitedRuns(Service service, Service? old, List<ServiceTask> awaited)
     {
         if (service.Job is not { } job || old?.Job is not { } earlier)
             return service.Job;
@@ -128,7 +129,7 @@ public static class OneShots
         return job with { Runs = [.. job.Runs.Select(run => open.Find(item => item.Number == run.Number) ?? run)] };
     }
 
-    /// <summary>A task that reports an error before its start, such as a failing pull, has done no work.</summary>
+    /// <summary>Excludes a task that reports an error before starting, such as a failed pull: it did no work.</summary>
     private static bool IsRunning(StateSnapshot state, ServiceTask task) => MayRun(state, task)
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 

@@ -11,7 +11,6 @@ public sealed class TableSet
             _contains[(int)table] = true;
     }
 
-    /// <summary>The change without the keys of other tables.</summary>
     public StateChange Filter(StateChange change)
     {
         if (change.Keys is not { } keys)

@@ -4,17 +4,16 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <param name="Changes">to be committed together with the changes in the <see cref="VolumeDraft"/></param>
-/// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed</param>
+/// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed; otherwise null</param>
 internal sealed record HoldStopResult(ImmutableArray<Change> Changes, string? Waiting);
 
-/// <summary>
-/// Locks volumes for a backup, restore or move. A hold is such a lock on a copy: one node's instance of a named volume,
-/// like a local PersistentVolume. Placing a task also updates the copy's row, so a concurrent placement and hold
-/// conflict. A hold stops a task by evicting it, or by suspending it, which keeps its containers. Pure.
-/// </summary>
+/// <summary>Locks volume copies for a backup, restore or move, by setting <see cref="Volume.Hold"/>. A copy is one
+/// node's instance of a named volume, like a local PersistentVolume. Placing a task also updates the copy's record, so
+/// a concurrent placement and lock conflict. A lock can stop a task by evicting it, or by suspending it, which keeps
+/// its containers. Pure.</summary>
 public static class VolumeHolds
 {
-    /// <returns>why no other operation may use the copy; null if it is not held</returns>
+    /// <returns>why no other operation may use the copy; null if it is not locked</returns>
     public static string? ReasonOf(Volume copy) =>
         copy.Hold is { } hold ? $"volume {copy.DisplayName} is {hold.Reason}" : null;
 
@@ -23,12 +22,12 @@ public static class VolumeHolds
         ? state.TasksOn(copy.NodeId).Values.Where(task => !task.Status.State.IsTerminal() && Uses(state, task, copy))
         : [];
 
-    /// <summary>A job's task is never stopped, because it would run again. Wait for it, or refuse.</summary>
+    /// <summary>Finds a job's task that uses a copy. Stopping it would rerun it, so callers wait or fail.</summary>
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
 
-    /// <summary>The copy into which the task, or one that shares its network or volumes, loads a database dump; null if
-    /// none. Stopping the task would leave the database partly restored.</summary>
+    /// <summary>The copy into which this task, or a task that shares its network or volumes, is loading a database
+    /// dump; null if there is none. Stopping the task would leave the database partly restored.</summary>
     public static Volume? RestoredBy(StateSnapshot state, ServiceTask task)
     {
         if (state.Volumes.IsEmpty || task.NodeId is not { } node)
@@ -47,14 +46,14 @@ public static class VolumeHolds
         return null;
     }
 
-    /// <summary>Reserves the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
+    /// <summary>Locks the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
     internal static void Hold(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
     {
         foreach (var copy in copies)
             draft.Put(copy with { Hold = hold with { StopsTasks = false } });
     }
 
-    /// <summary>Holds the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
+    /// <summary>Locks the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
     internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
         VolumeHold hold, StopCause cause, DateTimeOffset now)
@@ -70,7 +69,7 @@ public static class VolumeHolds
             [.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
-    /// <summary>A hold has stopped the task or its predecessor, and the slot has not recovered yet.</summary>
+    /// <summary>Whether a lock has stopped the task or its predecessor, and the replica has not recovered.</summary>
     public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByHold(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
         || IsStartingAfterHold(state, task);
@@ -87,8 +86,8 @@ public static class VolumeHolds
     public static bool EvictedByHold(ServiceTask task) =>
         task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
 
-    /// <summary>After a cluster restore, a copy that was incomplete in the backup may have the current data now. Its
-    /// hold is removed, so that it is neither overwritten nor deleted.</summary>
+    /// <summary>Unlocks incomplete copies after a cluster restore, so that they are neither overwritten nor deleted.
+    /// Such a copy may have been completed after the cluster backup was taken, and have the current data.</summary>
     public static IEnumerable<Change> AfterRecovery(StateSnapshot state) => state.Volumes.Values
         .Where(copy => copy is { IsIncomplete: true, Hold: not null }).Select(copy => Change.Update(copy with
         {
@@ -98,14 +97,14 @@ public static class VolumeHolds
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
         })).Concat(DumpLoads.UndoUnfinished(state));
 
-    /// <summary>Lets tasks use the copy again. An incomplete copy is deleted instead.</summary>
+    /// <summary>Unlocks the copy. If it is incomplete (only partly written), it is also marked for deletion.</summary>
     internal static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {
         Hold = null,
         Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
     });
 
-    /// <summary>Releases a copy of a move without deleting it: it may be all that is left of the data.</summary>
+    /// <summary>Unlocks a move's copy and keeps it even if incomplete: it may be the only remaining data.</summary>
     internal static Volume ReleaseAndKeep(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {
         Hold = null,
@@ -115,7 +114,7 @@ public static class VolumeHolds
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
     });
 
-    /// <summary>The operation that holds the copy is gone or over.</summary>
+    /// <summary>Whether the operation that locked the copy has finished or was deleted.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
         && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation)
             is null or IVolumeOperation { IsFinished: true };

@@ -78,11 +78,9 @@ public sealed class RegistryClient(
 
     /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
     public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
-        WithTimeoutAndErrorsAsync(registry, async token =>
-        {
-            var client = new RegistrySession(_http.Value, insecure, registry, credentials);
-            return await client.GetAsync("", [], token);
-        }, ct);
+        WithTimeoutAndErrorsAsync(
+            registry,
+            token => new RegistrySession(_http.Value, insecure, registry, credentials).GetAsync("", [], token), ct);
 
     public void Dispose()
     {

@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>A monotonic clock for durations and timeouts, unaffected by changes to the host's wall clock.</summary>
 public sealed class MonotonicClock(TimeProvider time)
 {
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();

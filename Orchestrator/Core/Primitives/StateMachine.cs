@@ -24,7 +24,6 @@ public interface IStateMachine
     Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot);
 }
 
-/// <summary>Submits commands to the replicated log.</summary>
 public interface IProposer
 {
     /// <summary>Completes when the command is durable, committed and applied here.</summary>
@@ -41,7 +40,6 @@ public readonly record struct Applied(ulong Index, Refusal? Refusal)
     public bool Accepted => Refusal is null;
 }
 
-/// <summary>Why a command had no effect.</summary>
 /// <param name="Subject">which object, as <c>table/key</c></param>
 public sealed record Refusal(RefusalKind Kind, string Subject);
 

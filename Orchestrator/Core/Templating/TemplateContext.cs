@@ -3,7 +3,6 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Templating;
 
-/// <summary>The values available to a task's templates.</summary>
 public sealed record TemplateContext
 {
     public ServiceId ServiceId { get; init; }

@@ -23,7 +23,7 @@ internal sealed partial class RoleLoop(
     private readonly Signal _changed = new(context.Time);
     private readonly Randomness _random = new();
 
-    /// <summary>Set if another host runs a manager with this id. Two could vote twice, or both lead.</summary>
+    /// <summary>This node's ID if another host runs a manager with it. Clones could vote twice or both lead.</summary>
     private string? _clonedNode;
 
     public void Wake() => _changed.Set();
@@ -59,7 +59,7 @@ internal sealed partial class RoleLoop(
                     await DiscardLogAsync(node);
                     break;
             }
-            // A worker has no autolock (the seal). Delete the Raft log first: unsealing would expose the log's key.
+            // Workers have no autolock. Disabling it exposes the Raft log's key, so delete the log first.
             if (!node.State.Manager && !context.Seal.HasApplied(unlockKey: ""))
             {
                 _promotion.DeleteData();
@@ -87,7 +87,7 @@ internal sealed partial class RoleLoop(
         {
             _clonedNode = state.NodeId;
             LogClone(logger, state.AdvertiseAddress);
-            // The agent's refused sessions make the leader report the clone.
+            // Connect the agent to the original manager. The leader rejects its sessions, and so reports the clone.
             var copy = state.Copy();
             copy.Managers = [state.AdvertiseAddress, .. state.Managers];
             return (copy, null);
@@ -158,7 +158,7 @@ internal sealed partial class RoleLoop(
         node.SetRole(state, manager);
     }
 
-    /// <summary>The host stays a manager, so the next step, or the next daemon, joins as a new member.</summary>
+    /// <summary>Keeps the manager role, so the node rejoins as a new member at the next step or daemon start.</summary>
     private async Task DiscardLogAsync(RunningNode node)
     {
         var manager = node.Manager!;

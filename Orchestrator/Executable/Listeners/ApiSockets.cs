@@ -59,10 +59,9 @@ internal sealed class ApiSockets : IDisposable
     /// <summary>Deletes the socket of a killed daemon. Fails if another daemon is listening on it.</summary>
     private static async Task ClearStaleSocketAsync(string path)
     {
-        var directory = Path.GetDirectoryName(path)!;
         try
         {
-            Directory.CreateDirectory(directory);
+            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
             if (!File.Exists(path))
                 return;
             using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -4,7 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Rejects proposals above the format version ("level" in messages) that all managers can read.</summary>
-/// <remarks>A safety net for callers: an older manager would stop at such an entry, risking a loss of quorum.</remarks>
+/// <remarks>A second check after the callers' own: an older manager would stop at such an entry, and the cluster could
+/// lose its quorum.</remarks>
 internal sealed class FormatGuard(StateStore store, IProposer proposer) : IProposer
 {
     /// <exception cref="ProposalException">also when an older manager could not read the command</exception>

@@ -18,7 +18,6 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     /// <summary>The Raft group's ID, which a forced recovery changes. Lets the agents reject a stale leader.</summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>The Raft term of this leadership.</summary>
     public ulong Term { get; init; }
 
     /// <summary>Id of this manager's own node; empty when unknown.</summary>

@@ -9,8 +9,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Stores the agents' task status reports, like SwarmKit's dispatcher: the first at once, and those that arrive soon
-/// after or during the write in one batch. A busier cluster gets larger batches, each at about the same cost.
+/// Stores the agents' task status reports, like SwarmKit's dispatcher. The first report is written at once. Those that
+/// arrive during or soon after a write form one batch, so a busier cluster gets larger batches at about the same cost.
 /// </summary>
 internal sealed partial class StatusIntake(DispatchingContext context, ILogger logger)
 {
@@ -35,7 +35,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private readonly Channel<QueuedReport> _queue =
         Channel.CreateBounded<QueuedReport>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
 
-    /// <summary>Running tasks that are stored as starting for a period, like Kubernetes' minReadySeconds.</summary>
+    /// <summary>Running tasks, stored as starting until their min-ready period (minReadySeconds) ends.</summary>
     private readonly HashSet<TaskId> _awaitingMinReady = [];
 
     private int _queueGauge;
@@ -77,7 +77,8 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
     }
 
-    /// <summary>Meanwhile marks tasks as running after min-ready. Another loop could overwrite newer reports.</summary>
+    /// <summary>While it waits, marks tasks as running once their min-ready period has ended. This is done here because
+    /// a separate loop could overwrite newer reports.</summary>
     private async Task<bool> WaitForReportsAsync(CancellationToken ct)
     {
         var arrival = _queue.Reader.WaitToReadAsync(ct).AsTask();
@@ -105,13 +106,13 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private static TimeSpan IntervalOf(int nodes) =>
         TimeSpan.FromTicks(Math.Clamp((IntervalPerNode * nodes).Ticks, MinInterval.Ticks, MaxInterval.Ticks));
 
-    /// <summary>An empty report renews the lease that a node needs to run exclusive (at most one) tasks.</summary>
+    /// <summary>An empty report renews the node's lease, which it needs to run exclusive (singleton) tasks.</summary>
     private static bool IsLeaseRenewal(QueuedReport item) => item.Report.Updates.IsEmpty;
 
     /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
     private bool MayRenewLease(NodeId node) => context.Store.Current.Node(node) is { IsDown: false };
 
-    /// <summary>Needs a quorum. If the read barrier reveals a newer leader, this leadership is cancelled.</summary>
+    /// <summary>Confirms leadership with a quorum. If there is a newer leader, the token is cancelled.</summary>
     private async Task ConfirmLeadershipAsync(CancellationToken ct)
     {
         for (var failures = 1; ; failures++)
@@ -161,7 +162,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             if (changes.IsEmpty)
                 return;
             TrackMinReady(changes.Select(change => change.Value).OfType<ServiceTask>());
-            // Accepted changes drop out of the next round; rejected ones are decided again.
+            // The next iteration finds no change for the reports that were stored, and retries the others.
             var part = changes.Length <= limit ? changes : changes[..limit];
             var (accepted, failure) = await ProposeAsync(part, ct);
             if (accepted)
@@ -184,7 +185,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         }
     }
 
-    /// <returns>no failure if the entry was committed, whether the store accepted or rejected it</returns>
+    /// <returns>Failure is null if the entry was committed, whether the store accepted or rejected it</returns>
     private async Task<(bool Accepted, ProposalFailure? Failure)> ProposeAsync(
         ImmutableArray<Change> changes, CancellationToken ct)
     {
@@ -258,7 +259,7 @@ internal static class StatusDecision
             && !Canonical.Same(reported, known);
     }
 
-    /// <summary>Only managers set the earlier and later states, except that an agent may report Orphaned.</summary>
+    /// <summary>Only managers set the states before Accepted and after Rejected, except for Orphaned.</summary>
     private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 

@@ -5,14 +5,14 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Engines;
 
 /// <summary>
-/// Decides a task's status while its Docker engine does not respond. A task whose processes still run is left alone
-/// (live-restore, or a hung engine). The others end, so that the managers replace them elsewhere.
+/// Decides a task's status while its Docker engine does not respond. A task whose processes still run keeps its status
+/// (live-restore, or a hung engine). Other tasks are reported as ended, so that the managers replace them elsewhere.
 /// </summary>
 /// <param name="Duration">the time since the engine first failed to respond</param>
-/// <param name="IsStopped">connections fail; otherwise the engine hangs, and may yet execute a request</param>
+/// <param name="IsStopped">true if connections fail; false if the engine hangs, and may still run a request</param>
 internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
 {
-    /// <summary>An engine that only restarts is back by then, and knows the exit codes.</summary>
+    /// <summary>How long to wait for an engine that is only restarting, and will report the real exit codes.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
     /// <param name="isDead">the task's main container has no process</param>
@@ -29,7 +29,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return status.IsServing ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
-        // A hung engine may yet start it beside its replacement, which is unsafe if it must never run twice.
+        // A hung engine may still start the task after it was replaced, which is unsafe if it must never run twice.
         if (mayStillStart && MustNotRunTwice(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);

@@ -3,7 +3,6 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Probes;
 
-/// <summary>One GET request of a probe, with the redirects that it follows.</summary>
 internal static class HttpProbe
 {
     private const int MaxRequests = 10;

@@ -4,12 +4,12 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// A kernel lease: no other process has the file open for writing, and an attempt waits until the lease ends. A file
-/// system without leases gives no such guarantee.
+/// A Linux file lease. While it is held, no other process has the file open for writing: such an open call blocks until
+/// the lease ends. A file system without leases gives no such guarantee.
 /// </summary>
 internal sealed class FileLease : IDisposable
 {
-    /// <summary>SIGURG, which is ignored. By default, a waiting process would end the daemon with SIGIO.</summary>
+    /// <summary>SIGURG, which is ignored. The default signal for a blocked open, SIGIO, kills the daemon.</summary>
     private const int BreakSignal = 23;
 
     private FileLease(SafeFileHandle handle) => Handle = handle;

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>At a shutdown, systemd may signal tasks while the daemon is still watching them.</summary>
+/// <summary>Detects a host shutdown, in which systemd may signal tasks while the daemon still watches them.</summary>
 internal static class HostShutdown
 {
     public const string Reason = "the host is shutting down";

@@ -12,8 +12,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Executes runtime calls for tasks, with bounded concurrency. A scratch volume is Kubernetes' emptyDir. An
-/// interruption is a host or engine shutdown that has ended a container.</summary>
+/// <summary>Executes runtime calls for tasks, with bounded concurrency.</summary>
 internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister lister, Func<NodeDescription> node)
     : IDisposable
 {
@@ -34,6 +33,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
 
     public TaskVolumePopulator Populator { get; } = new(agent);
 
+    /// <summary>Scratch volumes, like Kubernetes' emptyDir.</summary>
     public TaskScratch Scratch { get; } = new(agent);
 
     /// <summary>Returns the container after an inspection, a preparation or a start; otherwise null.</summary>
@@ -192,7 +192,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             : await agent.Runtime.PrepareAsync(main, ct);
     }
 
-    /// <summary>The pause container comes first, and the main one last: if it exists, the whole pod does.</summary>
+    /// <summary>Creates the pause container first and the main one last. If that exists, the pod is complete.</summary>
     private async Task<string> PreparePodAsync(
         Assignment task, RuntimeTask main, (string Name, RuntimeTask Spec)[] others, Action<string> notify,
         CancellationToken ct)
@@ -236,7 +236,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return notice;
     }
 
-    /// <summary>A pod or a pre-stop hook needs several steps. A fenced task is one that its node must stop.</summary>
+    /// <summary>Pods and pre-stop hooks need several calls. A fenced task is force-stopped, without hooks.</summary>
     private async Task StopAsync(TaskRecord task, Step.Stop stop, CancellationToken ct)
     {
         if (!GracefulStop.AppliesTo(task))
@@ -249,7 +249,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             await _graceful.RunAsync(task, [container], stop.Grace, ct);
     }
 
-    /// <summary>Stops containers without ending the task: all but pause, or only an unhealthy main container.</summary>
+    /// <summary>Stops containers without ending the task: only the main container if it is unhealthy, and otherwise
+    /// all except the pause container.</summary>
     private async Task SuspendAsync(TaskRecord task, SuspendTask suspend, CancellationToken ct)
     {
         if (task.IsPod && !suspend.Unhealthy)
@@ -335,7 +336,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             DriverOptions = joined.DriverOptions,
         };
 
-    /// <summary>An engine refuses a limit above its number of CPUs, although such a limit always holds.</summary>
+    /// <summary>Docker rejects a CPU limit above the host's CPU count. Lowering it to that count is harmless.</summary>
     private ResourceLimits CapToNode(ResourceLimits limits) =>
         node().Resources.NanoCpus is > 0 and var cpus && limits.NanoCpus > cpus
             ? limits with { NanoCpus = cpus }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>The log's latest (effective) membership, committed or not, and those a truncation may restore.</summary>
+/// <summary>The latest (effective) membership in the log, and earlier ones that a log truncation may restore.</summary>
 internal sealed class MembershipHistory
 {
     private readonly List<(ulong Index, Membership Membership)> _known = [];
@@ -9,10 +9,9 @@ internal sealed class MembershipHistory
 
     public Membership Effective => _known[^1].Membership;
 
-    /// <summary>
-    /// The predecessor of <see cref="Effective"/> while that can be undone, else the same. It is always committed,
-    /// even if this member does not know that yet: after a restart, <see cref="Committed"/> can be much older.
-    /// </summary>
+    /// <summary>The membership before <see cref="Effective"/>, or that one itself once it is known to be committed.
+    /// The result is always committed, even if this member does not know that yet: after a restart,
+    /// <see cref="Committed"/> can be much older.</summary>
     public Membership Previous => _known[^Math.Min(2, _known.Count)].Membership;
 
     public Membership Committed => _known[0].Membership;

@@ -20,7 +20,7 @@ internal sealed class ProgressTable(RaftState state)
         return null;
     }
 
-    /// <summary>After a membership change: probes new members at the log's end.</summary>
+    /// <summary>Call after a membership change. Replication to a new member starts at the end of the log.</summary>
     public void Update()
     {
         var membership = state.Members.Effective;
@@ -38,7 +38,7 @@ internal sealed class ProgressTable(RaftState state)
     /// <summary>Stops replicating to a removed member that has seen its removal or is unreachable.</summary>
     public void Drop(ReplicationProgress progress) => _members.Remove(progress);
 
-    /// <summary>The largest number that a quorum of voters has reached.</summary>
+    /// <summary>The highest value, such as a match index, that a quorum of voters has reached.</summary>
     /// <param name="own">this member's value</param>
     public ulong QuorumValue(ulong own, Func<ReplicationProgress, ulong> valueOf)
     {
@@ -51,7 +51,8 @@ internal sealed class ProgressTable(RaftState state)
         return Quorum.MajorityValue(reached);
     }
 
-    /// <summary>CheckQuorum: whether a quorum has responded recently, or is only busy.</summary>
+    /// <summary>Raft's CheckQuorum: whether a quorum has responded within the election timeout. A peer whose host is up
+    /// may only be busy, so it gets an additional grace period.</summary>
     public bool HasActiveQuorum(Predicate<MemberId> isHostUp)
     {
         var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);

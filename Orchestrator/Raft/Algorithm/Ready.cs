@@ -3,13 +3,13 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>The work that the core has produced since the previous call. The parts are independent.</summary>
 internal sealed record Ready
 {
-    /// <summary>Send now, in order per receiver. A message that depends on a flush appears only after it.</summary>
+    /// <summary>Send these now, in order per receiver. A message that needs a disk flush appears after it.</summary>
     public ImmutableArray<Message> Messages { get; init; } = [];
 
     /// <summary>Persist it, then call <see cref="RaftCore.Flushed"/>. Null if unneeded or one is in flight.</summary>
     public Flush? Flush { get; init; }
 
-    /// <summary>Durable here too. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.</summary>
+    /// <summary>Already durable locally. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.</summary>
     public ImmutableArray<LogEntry> Committed { get; init; } = [];
 
     /// <summary>Reads that may be answered once the state machine has applied their index.</summary>
@@ -49,15 +49,12 @@ internal sealed record Flush
     public bool Installs { get; init; }
 }
 
-/// <summary>The Raft state that must be persisted.</summary>
-/// <param name="Vote">the candidate that this member voted for in this term</param>
 internal readonly record struct HardState(ulong Term, MemberId Vote);
 
 /// <param name="Ticket">as given to <see cref="RaftCore.Read"/></param>
 /// <param name="Index">the read may proceed once this index is applied; 0 if no leader confirmed it</param>
 internal readonly record struct ReadReady(ulong Ticket, ulong Index);
 
-/// <param name="To">the member that waits for the chunk</param>
 /// <param name="Offset">in bytes</param>
 internal readonly record struct SnapshotRead(MemberId To, LogPosition Position, long Offset, int MaxBytes);
 

@@ -9,7 +9,7 @@ internal sealed class SenderCheck(RaftState state, Election election)
             ? message.IsAllowedAfterRemoval() && message.Term == state.Term
             : state.Members.Has(message.From) || message.From == state.Leader || IsAllowedFromUnknown(message));
 
-    /// <summary>A lagging member may not know a newer leader or candidate. Applies only without a leader.</summary>
+    /// <summary>Without a leader, accepts an unknown leader or candidate, because this member may lag behind.</summary>
     private bool IsAllowedFromUnknown(Message message) => !election.HasLeader && message
         is Message.Append or Message.SnapshotChunk or Message.PreVote or Message.Vote { IsTransfer: false };
 }

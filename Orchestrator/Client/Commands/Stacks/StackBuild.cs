@@ -5,22 +5,22 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the images of a stack with the local Docker engine, and pushes them to the nodes.</summary>
-/// <param name="builds">false: services only keep the images of earlier builds</param>
+/// <param name="builds">false skips building: services then only keep the images of earlier builds</param>
 internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
 {
     public const string FlagName = "--build";
 
-    /// <summary>By their tags in the cluster.</summary>
+    /// <summary>The built images, keyed by their tags in the cluster.</summary>
     private readonly OrderedDictionary<string, ImageSource> _built = new(StringComparer.Ordinal);
     private readonly HashSet<string> _pushed = new(StringComparer.Ordinal);
 
-    /// <summary>The images that this command has built, by their names in the files.</summary>
+    /// <summary>The Compose file's names of the images that this command has built in the local engine.</summary>
     private readonly HashSet<string> _inEngine = new(StringComparer.Ordinal);
 
     /// <summary>The built images, as the specs name them.</summary>
     public IReadOnlyList<string> Names => [.. _built.Select(pair => $"{pair.Key}@{ConfigOf(pair.Value).Digest}")];
 
-    /// <summary>Builds each image once, and writes the names into the plan. The cluster is not changed.</summary>
+    /// <summary>Builds each image once, and writes the image references into the plan. Pushes nothing.</summary>
     public async Task PrepareAsync(StackPlan plan, CancellationToken ct)
     {
         var names = await BuildNames.ChooseAsync(run, plan, ct);
@@ -30,12 +30,12 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
             await BuildAsync(plan, names, ct);
     }
 
-    /// <summary>Moves the tags, so it must follow the validation of the deployment.</summary>
+    /// <summary>Points the cluster's tags to the new images, so call it only after validating the deployment.</summary>
     public async Task PushAsync(CancellationToken ct)
     {
         var pushes = _built.Where(pair => _pushed.Add(pair.Key)).Select(pair =>
             new ImagePush(run, pair.Value.Archive, pair.Key, pair.Value.Images[0].Value) { IsBuild = true }).ToList();
-        // No tag moves if the manager refuses a later image.
+        // Check the other images before pushing the first, so that no tag changes if the manager rejects one.
         foreach (var push in pushes.Skip(1))
             await push.CheckAsync(ct);
         foreach (var push in pushes)
@@ -69,7 +69,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         }
     }
 
-    /// <summary>Reads the image by a unique tag: the file's tag may name an earlier or a concurrent build.</summary>
+    /// <summary>Uses a temporary tag, because the Compose file's tag may name an earlier or concurrent build.</summary>
     private async Task<ImageSource> BuildAsync(string service, PlannedBuild build, CancellationToken ct)
     {
         var tag = await RunBuildAsync(service, build, ct);
@@ -95,7 +95,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
         await using var output = run.Context.OpenErrorOutput();
         await RunAsync([]);
-        // A builder outside of the engine needs --load, which the classic builder does not know.
+        // A builder outside the engine needs --load. It is not the default because the classic builder rejects it.
         if (!await IsInEngineAsync())
         {
             if (!build.Bases.IsEmpty)

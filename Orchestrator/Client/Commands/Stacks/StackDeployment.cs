@@ -35,7 +35,7 @@ internal sealed class StackDeployment
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>The CLI context for API calls. Prefers one without a namespace, which requests would inherit.</summary>
+    /// <summary>The CLI context for API calls. Prefers one with no namespace, because requests inherit it.</summary>
     private Invocation ApiInvocation =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingRun.Address.Namespace is null) ?? _namespaces[0]).ExistingRun;
 
@@ -44,7 +44,7 @@ internal sealed class StackDeployment
 
     private string Source => _namespaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
-    /// <summary>Changes nothing in the cluster, and completes <see cref="NamespaceStep.Steps"/>.</summary>
+    /// <summary>Fills in <see cref="NamespaceStep.Steps"/> without changing anything in the cluster.</summary>
     /// <param name="isPreview">nothing will be sent</param>
     /// <exception cref="CliException">the managers refuse the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
@@ -86,7 +86,7 @@ internal sealed class StackDeployment
         return _stepwise?.FinishAsync(ct) ?? Task.CompletedTask;
     }
 
-    /// <summary>Puts the writes of the namespaces themselves first, and the finishing requests last.</summary>
+    /// <summary>Prepends the requests that create or update namespaces, and appends the final requests.</summary>
     private List<StackRequest> WithSetupAndFinish(IEnumerable<StackRequest> requests) =>
         [.. _requestSets.Select(set => set.Namespace).OfType<StackRequest>(), .. requests, .. _finalRequests];
 
@@ -99,7 +99,7 @@ internal sealed class StackDeployment
         }
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
-            // A role that may plan but not write still gets a preview, as for the review of a change.
+            // A caller who may plan but not write, such as the reviewer of a change, still gets a preview.
             foreach (var verb in (string[])["create", "update"])
                 if ((await ApiInvocation.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
                     throw;

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling.Affinities;
 /// One affinity rule of a group (a batch of identical pending tasks), like a Kubernetes PodAffinityTerm. Tracks the
 /// nodes and topology domains that match it while the group is placed. A negative rule is an anti-affinity.
 /// </summary>
-/// <param name="matchesSelf">the group's own tasks match it</param>
+/// <param name="matchesSelf">the rule selects the group's own tasks</param>
 internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, CandidateTable table)
 {
     private readonly HashSet<int> _nodes = [];
@@ -14,7 +14,8 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
 
     public Affinity Affinity => affinity;
 
-    /// <summary>Only the group's own tasks will match, so the first may use any domain, or none could start.</summary>
+    /// <summary>Nothing matches yet, but the group's own tasks will. The first task may then use any topology domain,
+    /// because otherwise no task could ever be placed.</summary>
     private bool AllowsAnyDomain => matchesSelf && !affinity.IsNegative
         && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
 
@@ -28,7 +29,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     public bool IsMet(Candidate candidate) =>
         AllowsAnyDomain ? HasDomain(candidate) : Matches(candidate) != affinity.IsNegative;
 
-    /// <returns>whether the node's domain had no match before</returns>
+    /// <returns>whether this is the first match in the node's domain, or on the node if there is no topology</returns>
     public bool Add(Candidate candidate)
     {
         var isNew = _nodes.Add(candidate.Index);

@@ -2,10 +2,9 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>
-/// The required (hard) and preferred (soft) affinities and anti-affinities of identical pending tasks. A node has a
-/// match if it, or its topology domain, matches a term. Nodes are identified by <see cref="Candidate.Index"/>.
-/// </summary>
+/// <summary>The required (hard) and preferred (soft) affinities and anti-affinities of a group of identical pending
+/// tasks. A node "has a match" if a term selects something on that node or in its topology domain. Nodes are
+/// identified by <see cref="Candidate.Index"/>.</summary>
 internal sealed class GroupAffinities
 {
     private static readonly List<int> NoNodes = [];
@@ -40,7 +39,7 @@ internal sealed class GroupAffinities
         }
     }
 
-    /// <summary>Nodes without a match all rank alike. These are the exceptions, which are ranked one by one.</summary>
+    /// <summary>The nodes that must be ranked individually. All other nodes have the same affinity rank.</summary>
     public IEnumerable<int> NodesWithOwnRank() =>
         _terms.Where(AffectsRank).SelectMany(term => term.NodesWithOwnRank(_index!));
 

@@ -9,14 +9,14 @@ internal sealed class HotNodeRelief(
     StateSnapshot state, RebalancingRun run, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
     DateTimeOffset now)
 {
-    // Each attempt reads all tasks of a service, so their number is bounded.
+    // Each attempted move reads all tasks of a service, so these constants limit the number of attempts.
     private const int MaxTasksPerNode = 8;
     private const int MaxFailedNodes = 32;
 
     private readonly HashSet<Candidate> _nodesWithoutMove = [];
     private int _failedNodes;
 
-    /// <summary>Counts planned and running moves. Uses the low estimate of the load, to ignore spikes.</summary>
+    /// <summary>Scores include planned and running moves, and use the lower load estimate to ignore spikes.</summary>
     public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
         .Where(node => node.Node.IsReady && node.Load!.Reading.Sample is not null)
         .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// <summary>Why a service cannot be rebalanced, temporarily or permanently.</summary>
 public static class MoveObstacle
 {
-    /// <param name="withLocalData">also moves tasks that leave local data behind, unless it pins them</param>
+    /// <param name="withLocalData">allows moves that leave local data behind, unless the data pins the task</param>
     /// <returns>null if its tasks may be moved</returns>
     public static SkippedService? Of(StateSnapshot state, Service service, bool withLocalData)
     {
@@ -21,7 +21,7 @@ public static class MoveObstacle
                 IsTemporary: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks follow the tasks whose network or volumes they share", IsTemporary: false);
-        // A task's sharers use its network or volumes, so they would have to move with it.
+        // Tasks that share a task's network or volumes would have to move with it, so their data counts too.
         if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinnedByData(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
@@ -42,7 +42,7 @@ public static class MoveObstacle
             ? "tasks that share its network or volumes"
             : null;
 
-        // Nothing forces this move, so it does not assume that other nodes have the same host files.
+        // Even read-only host files count: other nodes may not have them, and rebalancing is optional.
         bool HasLocalData(ServiceTask task) => LocalData.KindOf(state, task) >= LocalDataKind.HostFiles;
     }
 

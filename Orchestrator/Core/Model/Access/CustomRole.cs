@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A role that an administrator has defined.</summary>
 [MessagePackObject]
 public sealed record CustomRole : IStoreObject
 {

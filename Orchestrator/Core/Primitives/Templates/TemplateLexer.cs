@@ -12,10 +12,8 @@ public enum TemplateTokenKind
     Punctuation,
 }
 
-/// <summary>A token inside an action.</summary>
 /// <param name="Text">without the dot of a field, the dollar of a variable or the quotes of a string</param>
 /// <param name="Position">in the whole template, from 0</param>
-/// <param name="FollowsSpace">the token is preceded by white space</param>
 public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool FollowsSpace)
 {
     public string SourceText => Kind switch

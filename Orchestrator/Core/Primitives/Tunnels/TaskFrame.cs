@@ -51,7 +51,7 @@ public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte>
 
     private const int MaxMessageChars = 8000;
 
-    /// <summary>The credit that the frame uses. The constant limits how many tiny frames a receiver queues.</summary>
+    /// <summary>The flow-control credit it uses. The fixed part limits how many tiny frames can be queued.</summary>
     public int Cost => Payload.Length + 64;
 
     /// <exception cref="InvalidDataException">the payload is not a number</exception>
@@ -77,7 +77,6 @@ public readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byte>
     public static TaskFrame Error(TaskFailure failure, string message) =>
         Of(TaskFrameKind.Error, (char)failure + message[..Math.Min(message.Length, MaxMessageChars)]);
 
-    /// <returns>the number of bytes written</returns>
     public int CopyTo(Span<byte> target)
     {
         target[0] = (byte)Kind;

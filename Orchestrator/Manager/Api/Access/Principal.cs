@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Access;
 internal delegate Principal? CredentialCheck(StateSnapshot state, DateTimeOffset now);
 
 /// <summary>An authenticated user, service account or subject of an identity provider.</summary>
-/// <param name="Name">as in the audit log; only names of users contain no colon</param>
+/// <param name="Name">as in the audit log; it contains a colon unless the principal is a user</param>
 internal sealed record Principal(string Name, ImmutableArray<RoleBinding> Bindings, DateTimeOffset ExpiresAt)
 {
     /// <summary>For requests that select no namespace; null for the namespace of the first binding.</summary>

@@ -5,12 +5,12 @@ using Orchestrator.Manager.Api.Audit;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Finds the objects that use a role or namespace by their claims: unique keys in the store.</summary>
+/// <summary>Finds the objects that still use a role or namespace, in the store's secondary index (Claims).</summary>
 internal static class RemovalBlockers
 {
     private const int MaxNamed = 5;
 
-    /// <param name="prefix">the prefix of the claims, which continue with <c>TABLE/KEY</c></param>
+    /// <param name="prefix">the prefix of the index keys, each of which continues with <c>TABLE/KEY</c></param>
     /// <exception cref="ApiException">the subject is in use; the message names the first objects</exception>
     public static void RequireNone(StateSnapshot state, string prefix, string subject)
     {

@@ -24,7 +24,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     private BackupPolicy? StoredPolicy =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
-    /// <summary>The volume name that backups record: its own, or the template if only one replica is dumped.</summary>
+    /// <summary>The name under which backups are recorded: the volume's name or, if the policy dumps only one replica
+    /// of a database, the policy's name template.</summary>
     private string BackupName => field ??= _catalog.BackupNameOf(_ns, name);
 
     /// <summary>The runs (backups and restores) of the volume, or of a template's volumes. Oldest first.</summary>
@@ -65,7 +66,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             Volume = name, Namespace = _ns, Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
             Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : CommandAccessOf(dto, settings) },
             Stack = stack, Schedule = cron, TimeZone = zone,
-            IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack), // older than its stack's declaration
+            IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack), // existed before a stack declared it
             ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
             ScheduledUntil = keepsSchedule ? old!.ScheduledUntil : _now,
             Overdue = old?.Overdue ?? [], Checks = old?.Checks ?? [],
@@ -86,7 +87,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
                 + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
     }
 
-    /// <summary>Also cancels its backups and deletes its history. The snapshots stay.</summary>
+    /// <summary>Also cancels the policy's backups and deletes their history. Existing snapshots are kept.</summary>
     public IEnumerable<Change> RemovePolicy()
     {
         var policy = StoredPolicy ?? throw ApiException.Missing(_catalog.PolicyOf(_ns, name) is { } template
@@ -96,7 +97,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     }
 
     /// <param name="acceptsData">the user confirms that the current data supersedes that of earlier snapshots</param>
-    /// <returns>a new run for each volume, or a manual one that has not begun to save its snapshot</returns>
+    /// <returns>one run per volume: an existing manual run that has not begun saving, or else a new run</returns>
     public BackupRun[] Start(bool acceptsData)
     {
         if (acceptsData)
@@ -138,8 +139,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         };
     }
 
-    /// <summary>A command runs only in tasks whose host access and service account its author may use.</summary>
-    /// <returns>the access that the dump command's author and the restore command's author have in common</returns>
+    /// <summary>The host permissions and service accounts that a task may have for the policy's commands to run in it.
+    /// If different callers set the dump and restore commands, this is the intersection of their access.</summary>
     private ImmutableArray<string> CommandAccessOf(BackupPolicyDto dto, BackupSettings settings)
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
-/// <summary>Validates init and join requests.</summary>
 internal static class SwarmRequests
 {
     private static readonly ClusterSpec DefaultSpec = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };

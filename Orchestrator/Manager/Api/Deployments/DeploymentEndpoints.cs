@@ -90,7 +90,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
             foreach (var index in commit.Deferred)
                 plan.Results[index].Deferred = true;
             foreach (var index in order.Where(item => plan.Results[item] is { Status: null } or { Deferred: true }))
-                await calls[index].CompleteAsync(manager, ct); // an accepted request's side effects outside the store
+                await calls[index].CompleteAsync(manager, ct); // runs the request's side effects outside the store
             plan.Revisions = commit.Revisions.ToDictionary(pair => Namespaces.FromStored(pair.Key), pair => pair.Value);
             plan.Warnings = commit.Warnings;
             return plan;
@@ -101,8 +101,8 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     private static IEnumerable<string> NamespacesOf(List<DryRunRequest> calls) =>
         calls.Where(call => call.IsInNamespace).Select(call => call.Namespace).Distinct();
 
-    /// <summary>Optimistic concurrency: fails if the stack, or a service that the client left out as unchanged, was
-    /// written after Basis, the state index at which the client read it.</summary>
+    /// <summary>Optimistic concurrency: Basis is the state index at which the client read the stack. Fails if the
+    /// stack, or a service that the client omitted as unchanged, was written after that index.</summary>
     private static void RequireUpToDate(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
     {
         if (deployment is { Stack: { } stack, Basis: { } basis } && NamespacesOf(calls)

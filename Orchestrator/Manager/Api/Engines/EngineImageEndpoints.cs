@@ -8,8 +8,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Docker's image routes. Builds and loads use this host's engine, pulls and removals all engines, and the
-/// others the engine with the newest image of that name.</summary>
+/// <summary>Docker's image routes. Builds and loads go to this host's engine. Pulls and removals go to all engines.
+/// Other requests go to the engine that has the newest image of that name.</summary>
 internal sealed class EngineImageEndpoints(ApiContext context)
 {
     private const string Kind = "engine-image";

@@ -22,7 +22,7 @@ internal static class WatchMapper
     };
 
     /// <param name="keys">the keys of all objects that may have changed</param>
-    /// <param name="allNodes">manager status may have changed although the node records did not</param>
+    /// <param name="allNodes">sends every node, because manager status can change while no node record does</param>
     public static WatchDto Between(
         StateSnapshot before, StateSnapshot state, IReadOnlyCollection<ChangedKey> keys, NodeMapper nodes,
         bool allNodes, DateTimeOffset now)
@@ -36,7 +36,7 @@ internal static class WatchMapper
             .Concat(Found(keys, Table.Tasks, before.Tasks.GetValueOrDefault).Select(task => task.ServiceId))
             .Concat(changed.SelectMany(node => state.TasksOn(node.Id).Values).Select(task => task.ServiceId))
             .Distinct().Select(state.Service).OfType<Service>().ToArray();
-        // A task ceases to be a database's primary without changing, if another is promoted or its node is lost.
+        // A database's primary loses that role, with no change to its task, if another is promoted or its node is lost.
         var primaries = services.Where(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null)
             .SelectMany(service => state.TasksOf(service.Id).Values).Where(task => task.Status.IsPrimary);
         return new WatchDto
@@ -66,7 +66,7 @@ internal static class WatchMapper
         _ => null,
     };
 
-    /// <summary>Kinds that a message only names as changed: they are too large or rarely needed to send.</summary>
+    /// <summary>For these kinds, a message reports only that the list changed: they are large or rarely used.</summary>
     private static string? ListOf(Table table) => table switch
     {
         Table.Networks => "network",

@@ -35,14 +35,13 @@ internal sealed record RouteTable
 
     public static RouteTable Of(StateSnapshot state) => Empty.After(state);
 
-    /// <summary>The networks that are sent to a node.</summary>
     public ImmutableArray<NetworkId> NetworksFor(NodeId node)
     {
         var joined = NetworksByNode.GetValueOrDefault(node.Value, []);
         return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
     }
 
-    /// <summary>The task's service was removed, but serves its domains until another takes them (a handover).</summary>
+    /// <summary>Whether the task of a removed service still serves its domains, until a new owner takes them.</summary>
     public bool ServesDuringHandover(TaskId id) => !Handovers.IsEmpty && State.Task(id) is { ServiceId: var service }
         && State.Service(service) is null
         && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { Serves: true };
@@ -169,7 +168,7 @@ internal sealed record RouteTable
             }
             : null;
 
-    /// <summary>Has no backends: nodes resolve those of a service name (a Kubernetes Service) themselves.</summary>
+    /// <summary>Maps a service name (like a Kubernetes Service) without its backends, which nodes resolve.</summary>
     private static RoutedName? ToRouted(ServiceNameRecord? name) => name is null ? null : new RoutedName
     {
         Id = name.Id,

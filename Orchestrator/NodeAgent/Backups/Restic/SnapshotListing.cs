@@ -9,7 +9,7 @@ internal sealed class SnapshotListing
 {
     private const int MaxAmbiguousPaths = 1_000_000;
 
-    /// <summary>For paths that are not UTF-8, by hash: whether the entry is a regular file or directory.</summary>
+    /// <summary>Maps the hash of each path that is not UTF-8 to whether it is a regular file or directory.</summary>
     private readonly Dictionary<ulong, bool> _ambiguous = [];
 
     private byte[] _previous = [];
@@ -29,7 +29,7 @@ internal sealed class SnapshotListing
         _isValid = _isValid && (_root is null
             ? type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1 // the first entry is one top-level folder
             // restic would write through a link or device that has the name of another entry.
-            : path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsNew(path, type));
+            : path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsUnique(path, type));
         _root ??= path;
         Bytes += type == "file" ? line.Size : 0;
     }
@@ -41,8 +41,9 @@ internal sealed class SnapshotListing
         : throw new ResticException("the snapshot is not a backup of a volume: it must hold exactly one directory, "
             + "and no path twice");
 
-    /// <summary>restic sorts each directory by bytes, so unique paths ascend if the separator sorts first.</summary>
-    private bool IsNew(string path, string type)
+    /// <summary>Whether the path is not a duplicate. restic sorts each directory bytewise, so with the separator mapped
+    /// to NUL, each path must be greater than the previous one.</summary>
+    private bool IsUnique(string path, string type)
     {
         // The listing replaces bytes that are not UTF-8, so different names may look equal, and their order is lost.
         if (path.Contains('\uFFFD', StringComparison.Ordinal))

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Responds to the health checks of external load balancers. A site is a service with a domain.</summary>
+/// <summary>Responds to the health checks of external load balancers.</summary>
 internal sealed class HealthEndpoint(TimeProvider time)
 {
     public const string HealthPath = "/.well-known/swarmnet-health";
@@ -93,8 +93,9 @@ internal sealed class HealthEndpoint(TimeProvider time)
             return NotServing;
         if (hasDaemon && _contact == NodeContact.Connected)
             return Healthy;
-        // The routes may be outdated, so probe their tasks. All nodes lose the managers together, so one broken site
-        // must not fail them all. A stopped daemon affects only this node: the others have the site's current tasks.
+        // The routes may be outdated, so probe the tasks of each site (a service with a domain). A manager outage
+        // affects all nodes, so one broken site must not fail the check on all of them. A stopped daemon affects only
+        // this node, so one unreachable remote site fails the check: the other nodes know its current tasks.
         var sites = await _backends.ReadAsync(table);
         return sites.AreAllDown || (!hasDaemon && sites.IsRemoteSiteDown) ? Outdated : Healthy;
     }

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// </summary>
 internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings settings)
 {
-    /// <summary>The ports that the flows are known to match.</summary>
+    /// <summary>The published ports and exceptions for which the conntrack table was last cleaned.</summary>
     private HashSet<LocalPortKey> _published = [];
     private HashSet<LocalPortKey> _excepted = [];
 

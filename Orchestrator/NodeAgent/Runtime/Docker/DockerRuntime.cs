@@ -21,12 +21,12 @@ public sealed class DockerRuntime(
 
     private const int MaxInspects = 8;
 
-    /// <summary>Leaves time for the ping within the callers' timeout for a description.</summary>
+    /// <summary>Shorter than the timeout of <see cref="DescribeAsync"/>'s callers, to leave time for a ping.</summary>
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan ImagesTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>An engine waits 15 s for an unreachable volume plugin; the rest of a description must not.</summary>
+    /// <summary>The engine waits 15 s for an unreachable volume plugin, which must not delay the description.</summary>
     private static readonly TimeSpan VolumesTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan ImagesInterval = TimeSpan.FromMinutes(5);
@@ -184,12 +184,12 @@ public sealed class DockerRuntime(
             All = true, Filters = Filters.Of(("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task}"])),
         };
         var listed = await client.QueryContainersAsync(query, ct);
-        // Oldest first: a copy is newer than its original.
+        // Oldest first, so that a task's original container precedes any copy of it.
         var found = await Task.WhenAll(listed.Reverse().Select(container => InspectAsync(container.ID, ct)));
         return [.. found.OfType<ContainerObservation>().Where(container => container.TaskId == task)];
     }
 
-    /// <summary>A daemon that systemd confines has a mount namespace of its own, whose mounts no engine sees.</summary>
+    /// <summary>If systemd gives this daemon its own mount namespace, the engine cannot see its mounts.</summary>
     /// <returns>the path of the engine's mount namespace; null if it is the daemon's, or is not visible</returns>
     public async Task<string?> FindMountNamespaceAsync(CancellationToken ct)
     {
@@ -292,7 +292,7 @@ public sealed class DockerRuntime(
         }
     }
 
-    /// <summary>Refreshed rarely, because each change updates the node on all managers.</summary>
+    /// <summary>The list is refreshed rarely, because each change to it is replicated to all managers.</summary>
     private async Task<ImmutableArray<string>> GetImagesAsync(CancellationToken ct)
     {
         if (_imagesReadAt is { } read && time.GetElapsedTime(read) < ImagesInterval)

@@ -13,7 +13,7 @@ internal sealed record UnitLink(string First, string Second, string? Risk, strin
         units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
 }
 
-/// <summary>Finds what ties Docker Swarm stacks together in an import: no overlay spans Swarm and swarmnet.</summary>
+/// <summary>Finds the stacks to import together, because no overlay network spans Docker Swarm and swarmnet.</summary>
 internal static partial class UnitLinks
 {
     public static ImmutableArray<UnitLink> Of(ImportState state)
@@ -69,7 +69,7 @@ internal static partial class UnitLinks
         }
     }
 
-    /// <summary>A shared local volume always links its users. Other storage does only if one of them writes.</summary>
+    /// <summary>Links the units that share a local volume, or that share other storage with a writer.</summary>
     private static IEnumerable<UnitLink> DataLinks(NewCluster cluster, List<OldService> services) =>
         from service in services
         from storage in TaskStorage.Of(service, cluster)

@@ -10,7 +10,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// </summary>
 internal static class MovedPaths
 {
-    /// <exception cref="CliException">a removed service may have had the data under another name</exception>
+    /// <exception cref="CliException">the data may be in an unmounted volume named after an old path</exception>
     public static StackPlan KeepOldPaths(Invocation run, StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
@@ -34,7 +34,7 @@ internal static class MovedPaths
             moves.Select(move => OldPathOf(path, move)).FirstOrDefault(kept => kept is not null) ?? path;
     }
 
-    /// <summary>Fails if an unmounted volume may have this path's data under an earlier name.</summary>
+    /// <summary>Fails if a path would get an empty volume while an unmounted volume may have its old data.</summary>
     private static void RequireNoFormerVolume(StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
@@ -53,7 +53,7 @@ internal static class MovedPaths
         }
     }
 
-    /// <returns>the path before the move; null unless it is the moved path, is inside it or is a parent of it</returns>
+    /// <returns>the path before the move; null if it is not the moved path, a descendant or an ancestor of it</returns>
     private static string? OldPathOf(string name, (string Name, string Old) move)
     {
         if (PathNames.RelativePath(move.Name, name) is { } inside)

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// </summary>
 internal static class HealthCheckWarnings
 {
-    /// <summary>Without these, Bash and BusyBox exec the command. Debian's dash forks anyway.</summary>
+    /// <summary>Without this syntax, Bash and BusyBox exec the command instead of forking. dash always forks.</summary>
     private static readonly string[] ForkingSyntax = ["|", "&", ";", "`", "$(", "\n"];
 
     public static IEnumerable<string> Of(TaskTemplate template) => template.AllContainers()
