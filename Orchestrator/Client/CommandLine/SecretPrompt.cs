@@ -2,7 +2,6 @@ using System.Text;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Reads a line from the terminal without echo.</summary>
 internal static class SecretPrompt
 {
     /// <returns>null without a terminal, or if the user cancels</returns>

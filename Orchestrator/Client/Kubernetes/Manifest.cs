@@ -27,11 +27,11 @@ public sealed class Manifest
 
     internal YamlMap Body { get; init; } = null!;
 
-    /// <summary>Warnings about the YAML of the files. Only the first object of a read has them.</summary>
+    /// <summary>YAML warnings for all files that were read together. Only the first object has them.</summary>
     internal ImmutableArray<ComposeProblem> Warnings { get; set; } = [];
 
-    /// <summary>YAML that reads back as an equivalent object. A Secret or ConfigMap keeps only its keys, and then
-    /// stands for existing secrets or configs.</summary>
+    /// <summary>YAML that parses to an equivalent object. A Secret or ConfigMap is written with its keys but no values,
+    /// so it then refers to secrets or configs that already exist.</summary>
     public string ToStoredText() =>
         YamlWriter.Write(Kind is "Secret" or "ConfigMap" ? WithoutValues() : Body, escapeDollars: false);
 
@@ -42,12 +42,12 @@ public sealed class Manifest
         string[] dataFields = ["data", "stringData", "binaryData"];
         var keys = dataFields.SelectMany(dataField => (Body.Find(dataField) as YamlMap)?.Entries ?? [])
             .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Location));
-        // A misspelled field may hold values too.
+        // Keep only the identifying fields, because a misspelled data field may contain secret values too.
         var identity = Body.Entries.Where(entry => entry.Key is "apiVersion" or "kind" or "metadata");
         var body = new YamlMap([.. identity], Location).With(StoredKeys, new YamlList([.. keys], Location));
         if (Body.Find("metadata") is not YamlMap metadata || metadata.Find("annotations") is not YamlMap annotations)
             return body;
-        // Other annotations may repeat the values, as kubectl's copy of the last applied object does.
+        // Other annotations may contain the values, as kubectl's last-applied-configuration does.
         YamlMap kept = new([.. annotations.Entries.Where(entry => entry.Key == HookAnnotation)], Location);
         return body.With("metadata", metadata.With("annotations", kept));
     }

@@ -3,7 +3,6 @@ using System.Text.Json;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>Maps an error response to an exit code and a hint, by its status and error code.</summary>
 internal static class ApiErrors
 {
     private const string ForceLeave = "To leave anyway: swarmnet leave --force";

@@ -15,10 +15,10 @@ public sealed class IdleTimer
     /// <summary>A longer gap between calls restarts the timer: it may hide requests, or be a clock jump.</summary>
     public static readonly TimeSpan MaxGap = TimeSpan.FromSeconds(15);
 
-    /// <summary>An activation request that is not repeated expires, as when the quota has refused a task.</summary>
+    /// <summary>An activation request expires unless it is repeated, for example if a quota prevents a task.</summary>
     public static readonly TimeSpan RequestTtl = TimeSpan.FromSeconds(3);
 
-    /// <summary>Keyed by the immutable map of nodes, so that many idle services need one pass over it.</summary>
+    /// <summary>Caches <see cref="HasOlderProxy"/> per immutable node map, so that services share one scan.</summary>
     private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> OlderProxies = [];
 
     private bool _hasNewActivation;
@@ -27,10 +27,10 @@ public sealed class IdleTimer
     private DateTimeOffset _checkedAt;
     private ulong _revision;
 
-    /// <summary>A node's proxy needs a task for an HTTP request: see <see cref="ActivationRequest"/>.</summary>
+    /// <summary>Records that a proxy has an HTTP request and needs a task: <see cref="ActivationRequest"/>.</summary>
     public void Activate() => _hasNewActivation = true;
 
-    /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>
+    /// <summary>Must be called at least once per usage report period while the service has replicas.</summary>
     public TrafficDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
     {
         var isContinuous = now >= _checkedAt && now - _checkedAt <= MaxGap && service.Revision == _revision;
@@ -54,14 +54,14 @@ public sealed class IdleTimer
         return HasOlderProxy(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
     }
 
-    /// <summary>Also waits for two usage reports: in a large cluster, one may take longer than the idle time.</summary>
+    /// <summary>Also waits for two report periods: in a large cluster, a period may exceed the idle timeout.</summary>
     private bool IsIdleLongEnough(Service service, UsageSnapshot usage, DateTimeOffset now) =>
         now - _idleSince is { } idle && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
 
     private static bool HasOlderProxy(StateSnapshot state) => OlderProxies.GetValue(
         state.Nodes, static nodes => new(nodes.Values.Any(ActivationOptions.CannotHold))).Value;
 
-    /// <summary>A service that fails to start is not idle: at zero, it would look healthy.</summary>
+    /// <summary>A service that fails to start is not idle: scaling it to zero would hide the failure.</summary>
     private static bool IsIdleNow(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>
         usage.RequestsOf(service.Id) is { IsComplete: true, InFlight: 0, PerSecond: 0 }
         && (now - usage.At).Duration() <= MaxGap + usage.Period

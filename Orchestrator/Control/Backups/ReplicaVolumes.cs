@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Recognizes the local volume of a database replica, which must not return to older data. Pure.</summary>
+/// <summary>Recognizes the local volume of a database replica, which must not revert to older data. Pure.</summary>
 internal static class ReplicaVolumes
 {
     /// <summary>The backup policy dumps only one replica, or the service has a probe that finds the primary.</summary>
@@ -12,11 +12,11 @@ internal static class ReplicaVolumes
         || new VolumeSiblings(state, volume.Namespace).ServicesOf(volume.DisplayName)
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
-    /// <summary>Also true if other tasks of its service merely have their own volumes: they may be shards.</summary>
+    /// <summary>Also true if the service's other tasks have their own volumes, although those may be shards.</summary>
     public static bool MayBeReplica(StateSnapshot state, Volume volume) =>
         IsReplicated(state, volume) || PeersOf(state, volume).Any();
 
-    /// <summary>Advice for a lost replica. If it was the last one, an empty start would lose all the data.</summary>
+    /// <summary>How to recover a lost replica. Starting the last replica empty would lose all the data.</summary>
     public static string Advice(StateSnapshot state, Volume volume)
     {
         var reset = $"swarmnet volume reset {EngineNames.Arguments(volume.Name)}";

@@ -5,10 +5,11 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// Orders one scheduling pass while queues (one per namespace, as in Kueue) are enabled: nominated tasks (for which
-/// others were preempted), then replacements in updates, then batches from the queues by weighted dominant resource
-/// fairness. A queue's level is its dominant share, and a queue above its guarantee is borrowing. A hold reserves a
-/// node for a large task, so that small ones cannot starve it. A group or batch is a range of identical tasks.
+/// Orders the pending tasks of one scheduling pass when fair-share queues (one per namespace, as in Kueue) are enabled.
+/// Tasks that were nominated for a node by a preemption go first, then the replacement tasks of rolling updates, then
+/// batches from the queues by weighted dominant resource fairness. A queue that exceeds its guarantee is borrowing.
+/// A queue may also reserve one node for a large task, so that small tasks cannot starve it: see
+/// <see cref="NodeHolds"/>. A group is a range of identical tasks in the task array, and a batch is a slice of a group.
 /// </summary>
 internal sealed class QueueRun
 {
@@ -28,10 +29,10 @@ internal sealed class QueueRun
     private readonly NodeHolds _holds;
     private readonly QueueClaims _claims;
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
-    private readonly Dictionary<QueueShare, TaskGroup> _tasksWithHolds = [];
+    private readonly Dictionary<QueueShare, TaskGroup> _reservingTasks = [];
 
-    /// <summary>Queues within their fair share whose hold is pending. It goes before other queues borrow.</summary>
-    private readonly List<QueueShare> _queuesWithDueHold = [];
+    /// <summary>Queues within their fair share, whose reserving tasks are scheduled before others borrow.</summary>
+    private readonly List<QueueShare> _entitledQueues = [];
 
     private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _waitingSince = [];
     private readonly Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _wakeEvents;
@@ -52,7 +53,7 @@ internal sealed class QueueRun
     {
         Nominated,
         Replacing,
-        Holding,
+        Reserving,
         Queued,
     }
 
@@ -62,35 +63,34 @@ internal sealed class QueueRun
         var (nominated, replacing) = (new List<TaskGroup>(), new List<TaskGroup>());
         foreach (var group in groups)
             Split(group, nominated, replacing);
-        // Each nominee may go to any node, but must not take the capacity that was freed for another.
-        nominated.ForEach(nominee => AdjustReservation(nominee, +1));
+        // A nominated task may go to any node, but must not take capacity that a preemption freed for another task.
+        nominated.ForEach(nominee => AdjustNodeUsage(nominee, +1));
         foreach (var nominee in nominated)
         {
-            AdjustReservation(nominee, -1);
+            AdjustNodeUsage(nominee, -1);
             Schedule(nominee);
         }
         replacing.ForEach(part => Schedule(part, isReplacement: true));
         PlaceByFairShare();
-        foreach (var queue in _tasksWithHolds.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
-            ScheduleHold(queue);
+        foreach (var queue in _reservingTasks.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
+            ScheduleReservingTask(queue);
         if (_run.Preemptions.Deadline is { } deadline)
             _run.WakeAt(deadline);
     }
 
-    /// <summary>Adds each part of the group to the list for its category.</summary>
     private void Split(TaskGroup group, List<TaskGroup> nominated, List<TaskGroup> replacing)
     {
         var queue = _shares.Of(group.Request.Spec.Namespace);
         var members = _tasks[group.From..group.To];
-        // Excludes the restart delay, whose backoff then also slows a failing task's preemptions.
+        // The wait starts after the restart delay, so restart backoff also limits how often a failing task preempts.
         _waitingSince[group.Key] = members.Min(Restarts.EarliestStartOf);
         foreach (var (category, part) in SortByCategory(group, members))
             if (category == Category.Nominated)
                 nominated.AddRange(Enumerable.Range(part.From, part.To - part.From).Select(i => group.Slice(i, i + 1)));
             else if (category == Category.Replacing)
                 replacing.Add(part);
-            else if (category == Category.Holding)
-                _tasksWithHolds.Add(queue, part);
+            else if (category == Category.Reserving)
+                _reservingTasks.Add(queue, part);
             else if (_backlogs.TryGetValue(queue, out var backlog))
                 backlog.Enqueue(part);
             else
@@ -118,7 +118,7 @@ internal sealed class QueueRun
         if (task.Nomination is { IsHold: false })
             return Category.Nominated;
         if (_holds.IsHolding(task))
-            return Category.Holding;
+            return Category.Reserving;
         return ReplacesInUpdate(task, group) ? Category.Replacing : Category.Queued;
     }
 
@@ -137,7 +137,7 @@ internal sealed class QueueRun
     }
 
     /// <param name="sign">+1 counts the task in the usage of its nominated node; -1 undoes that</param>
-    private void AdjustReservation(TaskGroup nominee, int sign)
+    private void AdjustNodeUsage(TaskGroup nominee, int sign)
     {
         if (_run.Table.Find(_tasks[nominee.From].Nomination!.Node.Value) is not { } node)
             return;
@@ -147,7 +147,7 @@ internal sealed class QueueRun
 
     private void PlaceByFairShare()
     {
-        _queuesWithDueHold.AddRange(_tasksWithHolds.Keys.Where(queue => queue.Level <= _shares.FairLevel)
+        _entitledQueues.AddRange(_reservingTasks.Keys.Where(queue => queue.Level <= _shares.FairLevel)
             .OrderBy(queue => queue.Name, StringComparer.Ordinal));
         var backlogs = new PriorityQueue<Backlog, BatchOrder>();
         foreach (var (queue, groups) in _backlogs)
@@ -157,34 +157,35 @@ internal sealed class QueueRun
         }
         while (backlogs.TryDequeue(out var backlog, out var order))
         {
-            // The order is outdated if a hold has raised the queue's share meanwhile. Then only requeue the backlog.
-            if (order == backlog.OrderAfter(0) && !ScheduleHoldFirst(backlog, order.Rank))
+            // A node reservation may have raised the queue's share since it was enqueued. If so, only requeue it.
+            if (order == backlog.OrderAfter(0) && !TryScheduleReservingTask(backlog, order.Rank))
                 PlaceBatch(backlog, order.Rank, backlogs.TryPeek(out _, out var next) ? next : null);
             if (backlog.HasTasks)
                 backlogs.Enqueue(backlog, backlog.OrderAfter(0));
         }
     }
 
-    /// <summary>The queue's own hold goes first unless its priority is lower; others' go before borrowing.</summary>
-    /// <returns>whether a hold went before the backlog's next batch</returns>
-    private bool ScheduleHoldFirst(Backlog backlog, QueueRank rank)
+    /// <summary>Schedules a reserving task ahead of the backlog's next batch: the same queue's task unless it has a
+    /// lower priority, or else another queue's task if the batch would borrow.</summary>
+    /// <returns>whether a reserving task was scheduled</returns>
+    private bool TryScheduleReservingTask(Backlog backlog, QueueRank rank)
     {
         QueueShare? due = null;
-        if (_tasksWithHolds.TryGetValue(backlog.Queue, out var held)
-            && held.Priority.Level >= backlog.Head.Priority.Level)
+        if (_reservingTasks.TryGetValue(backlog.Queue, out var reserving)
+            && reserving.Priority.Level >= backlog.Head.Priority.Level)
             due = backlog.Queue;
-        else if (rank.IsBorrowing && _queuesWithDueHold.Count > 0)
-            due = _queuesWithDueHold.FirstOrDefault(queue => queue != backlog.Queue);
+        else if (rank.IsBorrowing && _entitledQueues.Count > 0)
+            due = _entitledQueues.FirstOrDefault(queue => queue != backlog.Queue);
         if (due is not null)
-            ScheduleHold(due);
+            ScheduleReservingTask(due);
         return due is not null;
     }
 
-    private void ScheduleHold(QueueShare queue)
+    private void ScheduleReservingTask(QueueShare queue)
     {
-        _queuesWithDueHold.Remove(queue);
-        _tasksWithHolds.Remove(queue, out var held);
-        Schedule(held);
+        _entitledQueues.Remove(queue);
+        _reservingTasks.Remove(queue, out var reserving);
+        Schedule(reserving);
     }
 
     /// <summary>Places the backlog's next tasks until another queue ranks first.</summary>
@@ -202,7 +203,7 @@ internal sealed class QueueRun
             backlog.Advance(head.To - head.From); // the group waits for the rest of its stack
         else if (_tasks[head.From].PinnedNode is not null
             || _run.Volumes.AppliesTo(head.Request.Service, head.Request.Spec))
-            backlog.Advance(count); // each of these tasks has its own nodes
+            backlog.Advance(count); // these tasks differ in their eligible nodes, so the next one may still fit
         else
         {
             for (var at = end; at < head.To; at++) // the remaining tasks are identical, so they cannot fit either
@@ -214,12 +215,12 @@ internal sealed class QueueRun
     private static bool StillRanksFirst(BatchOrder order, QueueRank rank, BatchOrder? nextQueueOrder) =>
         order.Rank.IsBorrowing == rank.IsBorrowing && (nextQueueOrder is not { } other || order.CompareTo(other) < 0);
 
-    /// <summary>Places the tasks. Those that fit nowhere may claim capacity by preemption or with a hold.</summary>
-    /// <returns>whether the last task that did not fit got such a claim</returns>
+    /// <summary>Places the tasks. A task that does not fit may claim capacity by preemption or reservation.</summary>
+    /// <returns>whether capacity was claimed for the last task that did not fit</returns>
     private bool Schedule(TaskGroup batch, bool isReplacement = false)
     {
         var (queue, demand) = (_shares.Of(batch.Request.Spec.Namespace), Demand.Of(batch.Request.Spec));
-        var wakes = _run.Place(_tasks, batch);
+        var events = _run.Place(_tasks, batch);
         for (var at = batch.From; at < batch.To; at++)
             if (_run.IsPlaced(at))
             {
@@ -227,11 +228,11 @@ internal sealed class QueueRun
                 _holds.Release(_tasks[at]);
             }
             else if (_tasks[at].Nomination is not null)
-                wakes = WakeEvents.All;
+                events = WakeEvents.All;
         // Whether a task gets capacity depends on every queue's share, and on the nodes where it could be reclaimed.
-        if (wakes != WakeEvents.None)
+        if (events != WakeEvents.None)
             _wakeEvents[batch.Key] = _wakeEvents.GetValueOrDefault(batch.Key)
-                | (wakes.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : wakes);
+                | (events.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : events);
         return ClaimCapacityForBlocked(batch, queue, demand, isReplacement);
     }
 
@@ -248,14 +249,13 @@ internal sealed class QueueRun
         return hasClaim;
     }
 
-    /// <param name="Since">when the backlog's next group began to wait</param>
-    /// <param name="From">makes the order total</param>
+    /// <param name="Since">when the backlog's next group began to wait, in ticks</param>
+    /// <param name="From">the index of that group's next task, as a tie-breaker</param>
     private readonly record struct BatchOrder(QueueRank Rank, long Since, int From) : IComparable<BatchOrder>
     {
         public int CompareTo(BatchOrder other) => (Rank, Since, From).CompareTo((other.Rank, other.Since, other.From));
     }
 
-    /// <summary>The waiting groups of one queue.</summary>
     private sealed class Backlog
     {
         private readonly Queue<TaskGroup> _groups;

@@ -7,8 +7,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints. Retries
-/// are expensive, and most changes cannot help. TaskEnds also stands for any newly free address or port, and TaskPlaced
-/// for any change that may satisfy an affinity or a dependency. Pure.
+/// are expensive, and most changes cannot help. The event TaskEnds is also raised when an address or a port is freed,
+/// and TaskPlaced for any change that may satisfy an affinity or a dependency. Pure.
 /// </summary>
 internal static class SchedulingEvents
 {
@@ -44,7 +44,6 @@ internal static class SchedulingEvents
         return PriorityOf(service) == PriorityOf(old) ? events | WakeEvents.TaskPlaced : WakeEvents.All;
     }
 
-    /// <summary>Whether the service has released a virtual IP or a cluster-wide port.</summary>
     private static bool ReleasesAddressOrPort(Service? old, Service? service) => old is not null
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
             || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any()
@@ -80,7 +79,7 @@ internal static class SchedulingEvents
         return ChangesQueueShare(task, old) ? events | WakeEvents.Queues : events;
     }
 
-    /// <summary>Capacity is set aside for a preempting task (nomination), or is about to be freed.</summary>
+    /// <summary>Queue shares change when a task is nominated for a node, is evicted, or begins to stop.</summary>
     private static bool ChangesQueueShare(ServiceTask? task, ServiceTask? old) => task is not null && old is not null
         && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
             || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old));
@@ -120,7 +119,6 @@ internal static class SchedulingEvents
         || node.Description.Volumes?.IsFromBackup != old.Description.Volumes?.IsFromBackup
         || !(node.Description.Volumes?.Volumes ?? []).SequenceEqual(old.Description.Volumes?.Volumes ?? []);
 
-    /// <summary>Whether a change to the node may affect its eligibility for tasks.</summary>
     public static bool MayChangeFit(Node node, Node old) =>
         AttributesDiffer(node, old) || node.IsSchedulable != old.IsSchedulable;
 
@@ -136,7 +134,7 @@ internal static class SchedulingEvents
         || !node.Spec.Labels.SequenceEqual(old.Spec.Labels)
         || !node.Description.EngineLabels.SequenceEqual(old.Description.EngineLabels);
 
-    /// <summary>The cluster row also changes for unrelated reasons, such as tokens.</summary>
+    /// <summary>The cluster object also changes for unrelated reasons, such as token rotation.</summary>
     private static WakeEvents OfCluster(Cluster? cluster, Cluster? old) =>
         WakeEvents.Volumes | (cluster?.Spec.Overcommit == old?.Spec.Overcommit ? WakeEvents.None : WakeEvents.Capacity);
 }

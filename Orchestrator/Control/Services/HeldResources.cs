@@ -8,12 +8,12 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Detects update deadlocks: a new task cannot be placed because an old task of the same service still holds a port or
-/// a reservation. Simulates the scheduler with the old tasks stopped, so every placement rule is covered. A "leaving"
-/// task is an old task that is to be replaced; its successor is the new task in the same slot (replica).
+/// a reservation. It simulates the scheduler with the old tasks stopped, so every placement rule is covered. In the
+/// parameters, <c>leaving</c> are the old tasks to be replaced, and <c>successors</c> the new tasks in their slots.
 /// </summary>
 internal static class HeldResources
 {
-    /// <summary>The old tasks that must stop before their successors can be placed, if that is sufficient.</summary>
+    /// <summary>The old tasks to stop early, because their successors can be placed once they have stopped.</summary>
     public static IReadOnlyList<ServiceTask> BlockingTasks(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
@@ -22,7 +22,7 @@ internal static class HeldResources
         // A start-first update stops an old task early only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
-        // Drops the tasks whose stop would not help, and simulates again without them.
+        // Keep only the tasks whose stop lets their successor be placed. Repeat the simulation until the set is stable.
         while (blocking.Count > 0)
         {
             var placeable = Placeable(plan, BlockedSuccessors(), stopped: blocking);
@@ -44,8 +44,8 @@ internal static class HeldResources
     }
 
     /// <summary>
-    /// Slots for which the service's own tasks leave no capacity, such as a third replica with a host port on two
-    /// nodes. They were empty before the update, and do not count against its parallelism.
+    /// Finds slots that are unschedulable because the service's own tasks use the capacity, such as a third replica
+    /// with a host port on two nodes. They were empty before the update, so they do not count against its parallelism.
     /// </summary>
     public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
     {
@@ -62,7 +62,6 @@ internal static class HeldResources
     public static bool IsUnschedulable(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 
-    /// <summary>The task holds resources, and may be stopped before its successor runs.</summary>
     private static bool MayStopEarly(TaskPlan plan, UpdateProgress progress, ServiceTask old) =>
         old.Status.State.HoldsResources()
         && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints
@@ -77,18 +76,18 @@ internal static class HeldResources
         TaskPlan plan, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped) =>
         Placeable(plan.State, plan.Now, waiting, stopped);
 
-    /// <summary>The slots of the waiting tasks that would get a node. Other services' pending tasks compete.</summary>
+    /// <summary>Simulates scheduling, with other services competing. Returns the slots that get a node.</summary>
     /// <param name="waiting">pending tasks of one service</param>
     public static HashSet<TaskSlot> Placeable(
         StateSnapshot state, DateTimeOffset now, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped)
     {
         var ids = waiting.Select(task => task.Id).ToHashSet();
-        // A task that uses the network or volumes of a stopped task (a sharer) stops with it.
-        var withSharers = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
+        // A task that uses the network or volumes of a stopped task stops with it.
+        var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
             .SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task));
         var otherPendingOfService = state.TasksOf(waiting[0].ServiceId).Values
             .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id));
-        var shutdowns = withSharers.Concat(otherPendingOfService)
+        var shutdowns = withDependents.Concat(otherPendingOfService)
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
             .Select(task => Change.Update(StopPermit.Retire(task with
             {

@@ -12,9 +12,10 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// A service's revision history. Every change of the spec adds a revision. Up-to-date tasks have the template revision,
-/// like a Deployment's current ReplicaSet. A user's rollback returns to <see cref="Service.PreviousRevision"/>, and a
-/// failed update to <see cref="UpdateStatus.From"/>. <see cref="Formats"/> gate the fields that older managers lack.
+/// Maintains a service's revision history. Every change of the spec adds a revision. The template revision is the one
+/// that up-to-date tasks run, like a Deployment's current ReplicaSet. A manual rollback returns to
+/// <see cref="Service.PreviousRevision"/>, and the rollback of a failed update to <see cref="UpdateStatus.From"/>.
+/// Checks of <see cref="Formats"/> leave a field unset until all managers are new enough to store it.
 /// </summary>
 public static class Revisions
 {
@@ -39,10 +40,9 @@ public static class Revisions
         ];
     }
 
-    /// <summary>Stores a changed service as its next revision.</summary>
     /// <param name="next">a copy of <paramref name="old"/> with the new spec and its allocations</param>
-    /// <param name="updateState">the update or rollback to start, with the message, if any task is outdated</param>
-    /// <param name="isDeployment">a stack deployment: resumes a failed update, and never promotes a canary</param>
+    /// <param name="updateState">whether an update or a rollback starts, if any task is outdated</param>
+    /// <param name="isDeployment">true for a stack deploy, which resumes a failed update but promotes no canary</param>
     public static IEnumerable<Change> AddNext(
         StateSnapshot state, Service old, Service next, UpdateState updateState, string message, DateTimeOffset now,
         bool isDeployment = false)
@@ -55,7 +55,7 @@ public static class Revisions
         {
             ServiceId = old.Id, Meta = ObjectMeta.New(now), Number = old.Revision + 1, Spec = next.Spec,
         };
-        var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // an earlier revision with the same tasks
+        var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec); // a revision with the same task template
         var template = equivalent?.Number ?? revision.Number;
         var continuesUpdate = ContinuesUpdate(old, next, template, isDeployment);
         var continuedStatus = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
@@ -84,14 +84,14 @@ public static class Revisions
             yield return requirement;
     }
 
-    /// <summary>The service has returned to its earlier tasks, because its update has failed or was aborted.</summary>
+    /// <summary>Whether the service's task template was rolled back because its update failed or was aborted.</summary>
     public static bool WasRolledBack(Service service) => service is
     {
         PreviousRevision: null,
         UpdateStatus.State: UpdateState.RollbackStarted or UpdateState.RollbackPaused or UpdateState.RollbackCompleted,
     };
 
-    /// <summary>Earlier failures no longer count. A canary stage stays, and its analysis starts again.</summary>
+    /// <summary>Resumes a failed update and resets its failures. A canary stage restarts its analysis.</summary>
     private static UpdateStatus? Resumed(UpdateStatus? status, DateTimeOffset now) => status switch
     {
         { State: UpdateState.Paused, HasFailed: true } or { State: UpdateState.RollbackPaused } =>
@@ -142,11 +142,10 @@ public static class Revisions
         if (service.UpdateStatus?.From is not { } number || number == service.TemplateRevision
             || state.Revision(service.Id, number) is not { } before)
             return [];
-        var meta = service.Meta.Touched(now);
-        var spec = DomainRollback.Adjust(state, before, WithTasksOf(before.Spec, service.Spec));
+        var spec = DomainRollback.Adjust(state, before, WithTaskSettings(before.Spec, service.Spec));
         var wanted = service with
         {
-            Meta = meta,
+            Meta = service.Meta.Touched(now),
             Spec = spec,
             Revision = service.Revision + 1,
             TemplateRevision = number,
@@ -178,10 +177,10 @@ public static class Revisions
             return null;
         return number + 1 == service.Revision
             ? before.Spec
-            : DomainRollback.Adjust(state, before, WithTasksOf(before.Spec, service.Spec));
+            : DomainRollback.Adjust(state, before, WithTaskSettings(before.Spec, service.Spec));
     }
 
-    /// <summary>Neither a paused update nor a change such as scaling may hide the earlier tasks' revision.</summary>
+    /// <summary>Neither a paused update nor a change that replaces no task may overwrite the rollback target.</summary>
     private static bool KeepsRollbackTarget(StateSnapshot state, Service old, ulong template, UpdateState updateState)
     {
         var wasPaused = old.UpdateStatus is { State: UpdateState.Paused, From: not null };
@@ -193,8 +192,7 @@ public static class Revisions
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
         && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
 
-    /// <summary>Combines the task settings of the first spec with all other settings of the second.</summary>
-    private static ServiceSpec WithTasksOf(ServiceSpec tasks, ServiceSpec rest) => rest with
+    private static ServiceSpec WithTaskSettings(ServiceSpec tasks, ServiceSpec rest) => rest with
     {
         Template = tasks.Template,
         Endpoint = tasks.Endpoint,
@@ -203,7 +201,7 @@ public static class Revisions
             .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(rest, tasks)),
     };
 
-    /// <summary>The earlier images may need the earlier secrets, but newer credentials take precedence.</summary>
+    /// <summary>Merges both specs' pull secrets, newer first: the earlier images may need the earlier ones.</summary>
     private static KeyValuePair<string, string>[] PullSecretsOf(ServiceSpec newer, ServiceSpec earlier)
     {
         var names = string.Join(',', SpecReferences.Of(newer, ReferenceKind.PullSecret)
@@ -242,7 +240,7 @@ public static class Revisions
         };
     }
 
-    /// <summary>Includes replicas without a task, which a concurrent write may create from the old template.</summary>
+    /// <summary>Also counts replicas with no task yet: a concurrent write may give them the old template.</summary>
     private static int CountOutdatedSlots(StateSnapshot state, Service service, ulong template)
     {
         var slots = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
@@ -277,7 +275,7 @@ public static class Revisions
                 yield return Change.Require(file);
     }
 
-    /// <summary>Prefers the newest credentials: older ones may have expired. Each goes only to its registry.</summary>
+    /// <summary>Selects the credentials for the spec's registries. Prefers the newest, as older ones expire.</summary>
     public static string RegistryAuthFor(ServiceSpec spec, Service service) =>
         RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth) is { Length: > 0 } newest
             ? newest

@@ -1,8 +1,8 @@
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// Records in a stack revision the images that a later deployment without a build reuses. A rollback does not rerun a
-/// one-shot service, such as a migration, so the image that it would have restored is kept as
+/// Records a stack revision's images, so that a later deployment without a build can reuse them. A rollback does not
+/// rerun a one-shot service, such as a migration, so that service keeps its newer image. The earlier image is saved as
 /// <see cref="RecordedService.RolledBackImage"/> until the service is deployed again or its image changes. Pure.
 /// </summary>
 public static class DeployedImages
@@ -10,7 +10,7 @@ public static class DeployedImages
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
-    /// <summary>Fills in the new revision's rolled-back images, and which of its images came from builds.</summary>
+    /// <summary>Sets each service's RolledBackImage, and the list of images that a deployment has built.</summary>
     /// <param name="current">the new revision, with the images that its own deployment has built</param>
     public static StackRevision Record(StackRevision current, StackRevision? last, IReadOnlyList<StackRevision> history)
     {
@@ -36,9 +36,9 @@ public static class DeployedImages
             if (redeployed.Contains(service.Spec.Name) || !baselineByName.TryGetValue(service.Spec.Name, out var old))
                 return null;
             var image = service.Spec.Template.Container.Image;
-            if (rollbackTarget is not null) // a rollback: remember the image that it has not restored
+            if (rollbackTarget is not null) // save the target's image if the rollback has not restored it
                 return Of(old) == image ? null : Of(old);
-            return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null; // until the image changes
+            return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null;
         }
     }
 }

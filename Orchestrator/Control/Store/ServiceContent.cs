@@ -11,7 +11,6 @@ public sealed record ServiceContent
 
     internal RevisionList Revisions { get; init; } = RevisionList.Empty;
 
-    /// <summary>All tasks in any state, by ID.</summary>
     public TaskMap Tasks { get; init; } = TaskMap.Empty;
 
     /// <summary>Tasks that failed on a node or were rejected there.</summary>

@@ -4,9 +4,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// A unit of work over the volume table: its rows, loaded on first use, plus uncommitted changes. A row is a copy: a
-/// named volume's data on one node. Tasks use active copies, and a stale one was replaced. A bound copy pins all its
-/// tasks to its node, like a local PersistentVolume. Generations are timestamps that order a name's copies.
+/// A unit of work over the volume table: it loads rows on first use, and collects uncommitted changes. Each row is one
+/// copy of a named volume, on one node. A copy is active if tasks may use it, and stale once a reset or a failover has
+/// replaced it. It is bound if every task that mounts the name must run on its node, as with a local PersistentVolume.
+/// A copy's generation is the time of its last change between active and stale, and orders the copies of one name.
 /// </summary>
 internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 {
@@ -20,7 +21,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
     public static Change ChangeOf(Volume volume) =>
         volume.Meta.Version == 0 ? Change.Create(volume) : Change.Update(volume);
 
-    /// <summary>Stale copies included.</summary>
+    /// <summary>Includes stale copies.</summary>
     public IReadOnlyList<Volume> CopiesOf(string name) => Load(name);
 
     public Volume? ActiveOn(string name, NodeId node) => Load(name).Find(copy => copy.NodeId == node && copy.IsActive);
@@ -44,13 +45,14 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         Hostname = node.Description.Hostname,
     };
 
-    /// <summary>Raises the generation if the active copy may change, so a restored cluster finds the newest.</summary>
+    /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation, so
+    /// that a cluster restored from a backup can identify the newest one.</summary>
     public Volume Put(Volume volume)
     {
         var copies = Load(volume.Name);
         var old = copies.Find(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
-        var isTransition = old is null ? copies.Count > 0 : old.IsStale != volume.IsStale;
-        return PutKeepingGeneration(isTransition ? WithNextGeneration(volume) : volume);
+        var mayChangeActiveCopy = old is null ? copies.Count > 0 : old.IsStale != volume.IsStale;
+        return PutKeepingGeneration(mayChangeActiveCopy ? WithNextGeneration(volume) : volume);
     }
 
     public Volume WithNextGeneration(Volume volume)
@@ -62,7 +64,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), last + 1) };
     }
 
-    /// <summary>Records a past change, so the generation is not raised.</summary>
+    /// <summary>For a change that happened earlier, or whose generation the caller has already set.</summary>
     public Volume PutKeepingGeneration(Volume volume)
     {
         volume = volume with { Meta = volume.Meta.Touched(now) };

@@ -9,7 +9,6 @@ namespace Orchestrator.Core.Access;
 /// <param name="name">identifies the caller in messages and in the audit log; never a secret</param>
 public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPrincipal
 {
-    /// <summary>A caller that has the role in the whole cluster.</summary>
     public Caller(string name, AccessRole role) : this(name, [new Grant(role, Namespaces.All)])
     {
     }
@@ -65,8 +64,9 @@ public sealed class Caller(string name, ImmutableArray<Grant> grants) : ClaimsPr
             : message;
     }
 
-    /// <summary>Lets custom roles of version 0.3 grant <c>deployer</c>, which got <c>built-image</c> in 0.4.</summary>
-    /// <remarks>A build runs nothing that a caller who writes services could not run from a registry.</remarks>
+    /// <summary>Permission to create and update services suffices to grant <c>built-image</c>. The role <c>deployer</c>
+    /// gained that permission in version 0.4, and custom roles from 0.3 must still be able to grant the role.</summary>
+    /// <remarks>This is safe: such a caller can already run any image from a registry.</remarks>
     private bool MayGrant(Permission permission, string ns) => Has(permission, ns)
         || (permission.Kind == "built-image" && Has(new(Verb.Create, "service"), ns)
             && Has(new(Verb.Update, "service"), ns));

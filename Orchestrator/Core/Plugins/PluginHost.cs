@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>Owns a <see cref="PluginRunner"/> per plugin. Only calls and disposal wait for a plugin.</summary>
+/// <summary>Owns a <see cref="PluginRunner"/> per plugin. Only CallAsync and DisposeAsync wait for one.</summary>
 [SupportedOSPlatform("linux")]
 public sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
 {

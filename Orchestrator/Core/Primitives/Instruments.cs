@@ -28,7 +28,6 @@ public static class Instruments
 
     public static Counter<long> Count(string name, string help) => ProcessMeter.CreateCounter<long>(name, null, help);
 
-    /// <summary>A gauge that callers increment and decrement.</summary>
     public static UpDownCounter<long> Gauge(string name, string help) =>
         ProcessMeter.CreateUpDownCounter<long>(name, null, help);
 

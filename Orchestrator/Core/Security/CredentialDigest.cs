@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Security;
 /// <summary>The digest of a user's credential, which the cluster stores instead of the credential.</summary>
 public static class CredentialDigest
 {
-    /// <remarks>A certificate is public, so its bytes must never pass as a token: tokens have a text prefix.</remarks>
+    /// <remarks>Certificates are public, but their bytes cannot be used as a token, which has a text prefix.</remarks>
     public static string Of(X509Certificate2 certificate) =>
         Convert.ToHexStringLower(SHA256.HashData(certificate.RawDataMemory.Span));
 

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
 
 /// <summary>Applies the outcome of a step (a runtime call or a status report) to the agent's task record.</summary>
-/// <remarks>Pure. An Unknown observation causes a new inspection. A dropped task was deleted by the managers.</remarks>
+/// <remarks>Pure. An Unknown observation forces a new inspection. Dropped means deleted by the managers.</remarks>
 public static class TaskProgress
 {
     private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
@@ -70,8 +70,8 @@ public static class TaskProgress
         _ => view,
     };
 
-    /// <param name="found">the result of an inspection or of <see cref="Step.Prepare"/>. Null if a port check
-    /// (<see cref="Step.Probe"/>) found no listener, or a <see cref="Step.Drain"/> found no connections.</param>
+    /// <param name="found">the container that an inspection or <see cref="Step.Prepare"/> returned. It is null if a
+    /// <see cref="Step.Probe"/> found no listener, or if a <see cref="Step.Drain"/> found no connections.</param>
     public static TaskAndContainer ApplySuccess(TaskAndContainer view, Step.Call call, ContainerObservation? found) =>
         call switch
         {
@@ -101,7 +101,7 @@ public static class TaskProgress
         return task with { Failures = isRetrying ? task.Failures : 0, RetryAt = null };
     }
 
-    /// <summary>A notice is a message for the user. A start has one only if a volume lacks uploaded files.</summary>
+    /// <summary>Stores the call's message for the user. A start has one only if a volume lacks uploads.</summary>
     private static TaskRecord WithNotice(TaskRecord task, Step.Call call, ContainerObservation? found) => call switch
     {
         Step.Prepare => task.AfterPreparation(found?.Notice ?? ""),
@@ -134,7 +134,7 @@ public static class TaskProgress
         TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {
-            // A pod stops its other containers before it fails. NotFound is final, even if a dead container is listed.
+            // A pod stops its other containers first. NotFound is permanent, even if a dead container is still listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
                 when call is Step.Start or StartPodContainer or RestartTask && view.Task.IsPod => new TaskAndContainer(
                     PodProgress.End(view.Task, TaskEnd.OnError(view.Task, error, moment.Now)),

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Traffic;
 
-/// <summary>Derives request rates from a node's proxies. Counts arrivals: completions fall under overload.</summary>
+/// <summary>Computes a node's request rates. Counts arrivals, because completions drop under overload.</summary>
 internal sealed class RequestArrivals
 {
     /// <summary>The cumulative request counters of the last reading, by proxy process and service.</summary>
@@ -9,14 +9,14 @@ internal sealed class RequestArrivals
     private string[] _serving = [];
     private TimeSpan? _readAt;
 
-    /// <param name="now">monotonic</param>
-    /// <returns>null for a running proxy's first reading, after its crash, and for a proxy of version 0.2</returns>
+    /// <param name="now">a monotonic timestamp</param>
+    /// <returns>null if the rates are unknown: a proxy has no earlier sample, has crashed, or is version 0.2</returns>
     public ImmutableArray<RequestSample>? Add(ImmutableArray<ProxyReport> reports, TimeSpan now)
     {
         var (before, seconds) = (_counters, (now - _readAt)?.TotalSeconds ?? 0);
         var rows = reports.SelectMany(report => report.Load?.Services ?? [], (proxy, load) => (proxy.Instance, load))
             .ToArray();
-        // A proxy that the last reading lacks may be new, or may have counted for days and failed to respond once.
+        // A proxy missing from the last sample has no baseline: it may have run for days and failed to respond once.
         var hasBaseline = (reports.IsEmpty || seconds > 0) && rows.All(row => _knownProxies.Contains(row.Instance));
         var hasRates = hasBaseline && IsComplete(reports);
         _counters = rows.ToDictionary(row => (row.Instance, row.load.Service), row => row.load.Admitted);
@@ -36,7 +36,7 @@ internal sealed class RequestArrivals
         ];
         return samples.Length <= UsageReport.MaxRows ? samples : null;
 
-        // A counter that has fallen has restarted at zero.
+        // A counter that has decreased was reset to zero.
         long Increase(string proxy, ServiceLoad load)
         {
             var earlier = before.GetValueOrDefault((proxy, load.Service));

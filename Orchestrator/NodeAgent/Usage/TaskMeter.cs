@@ -4,7 +4,6 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Usage;
 
-/// <summary>Reads the resource usage of this node's tasks on demand.</summary>
 internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
 {
     /// <summary>The overall timeout, however slow the runtime is.</summary>

@@ -11,20 +11,23 @@ internal sealed record KubeWorkload(ServiceDto Service)
     /// <summary>The name in the manifest, which several stacks may share.</summary>
     public string? Alias => AliasOf(Service.Spec.Labels);
 
-    /// <summary>The manifest's name if <c>swarmnet apply</c> created it; else its unique name in the cluster.</summary>
+    /// <summary>The manifest's name for an object from <c>swarmnet apply</c>; otherwise its swarmnet name.</summary>
     public static string ShownName(string? name, IReadOnlyDictionary<string, string>? labels) =>
         (StackNames.Of(labels) == StackNames.Applied ? AliasOf(labels) : null) ?? name ?? "";
 
     public static string? AliasOf(IReadOnlyDictionary<string, string>? labels) =>
         KubeName.OfOrigin(StackNames.OriginOf(labels))?.Name;
 
-    public static KubeWorkload Find(IReadOnlyList<ServiceDto> services, KubeName wanted) => Find(
-        services.Select(service => new KubeWorkload(service)).Where(item => item.Name.Kind == wanted.Kind), wanted,
-        item => item.Name.Name, item => item.Alias) ?? throw wanted.NotFound(
-        Suggestions.DidYouMean(wanted.Name, services.Select(service => new KubeWorkload(service).Name.Name)
-            .Where(name => name != wanted.Name)) ?? "List the workloads: swarmnet get all");
+    public static KubeWorkload Find(IReadOnlyList<ServiceDto> services, KubeName wanted)
+    {
+        var workloads = services.Select(service => new KubeWorkload(service));
+        var sameKind = workloads.Where(item => item.Name.Kind == wanted.Kind);
+        if (Find(sameKind, wanted, item => item.Name.Name, item => item.Alias) is { } found)
+            return found;
+        var others = workloads.Select(item => item.Name.Name).Where(name => name != wanted.Name);
+        throw wanted.NotFound(Suggestions.DidYouMean(wanted.Name, others) ?? "List the workloads: swarmnet get all");
+    }
 
-    /// <summary>Finds an object by name, or else by alias.</summary>
     /// <exception cref="CliException">several objects have the alias</exception>
     public static T? Find<T>(IEnumerable<T> objects, KubeName wanted, Func<T, string> name, Func<T, string?> alias)
         where T : class

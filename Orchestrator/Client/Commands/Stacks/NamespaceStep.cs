@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>The part of a deployment in one namespace.</summary>
-/// <param name="run">the command, scoped to that namespace</param>
+/// <param name="run">the CLI invocation, scoped to that namespace</param>
 internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps steps)
 {
     public Invocation Run => run;
@@ -23,6 +23,6 @@ internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps s
 
     public bool IsEmpty => !IsNew && Quota is null && Steps.IsEmpty;
 
-    /// <summary>The command for requests that precede the namespace's creation: those use the default one.</summary>
+    /// <summary>For requests sent before the namespace is created: uses the default namespace if it is new.</summary>
     public Invocation ExistingRun => IsNew ? run.In(TargetNamespaces.Default) : run;
 }

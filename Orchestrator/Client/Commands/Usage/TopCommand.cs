@@ -46,7 +46,6 @@ internal static class TopCommand
         ],
     };
 
-    /// <summary>Each round takes a sample, and shows the rates since the previous one.</summary>
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var subject = SubjectOf(run);

@@ -13,7 +13,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
-/// <remarks>A request with a <see cref="PassthroughEngine"/> goes to it, unless it names a cluster network.</remarks>
+/// <remarks>A request is proxied to its <see cref="PassthroughEngine"/>, unless it names a cluster network.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -70,7 +70,6 @@ internal sealed class NetworkEndpoints(ApiContext context)
         await Respond.JsonAsync(http, network, WireJson.Default.NetworkDto);
     }
 
-    /// <summary>Finds a local network of the engine, unless a cluster network has that name.</summary>
     private async Task<NetworkDto?> FindLocalAsync(HttpContext http, string text)
     {
         if (LocalNetworks(http) is not { } engine
@@ -193,7 +192,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             WireJson.Default.NetworkPruneResponseDto);
     }
 
-    /// <summary>Without a node filter, only this host's engine: the network list omits other engines too.</summary>
+    /// <summary>Without a node filter, prunes only this host's engine, which is also the only one listed.</summary>
     private async Task<ImmutableArray<NodeEngine>> EnginesToPruneAsync(HttpContext http, IReadOnlyList<string> nodes)
     {
         if (nodes.Count == 0)
@@ -205,7 +204,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         return view.IsCluster ? view.FilterByNode(nodes).Engines : [view.Local];
     }
 
-    /// <summary>This host's engine, for requests that must also succeed without it.</summary>
+    /// <summary>This host's engine; null if it is missing or unresponsive, or the caller may not use it.</summary>
     private async Task<NodeEngine?> RespondingEngineAsync(HttpContext http)
     {
         if (!MayUseEngine(http) || context.Engines.Local is not { } local)
@@ -228,7 +227,6 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private bool IsInCluster(HttpContext http, string name) =>
         NetworkIds.InCluster(context.ManagerFor(http)?.State, name) is not null;
 
-    /// <summary>Whether the engine's network of that name implements a cluster network.</summary>
     private static async Task<bool> BacksClusterNetworkAsync(NodeEngine engine, string name, HttpContext http) =>
         (await engine.ListNetworksAsync(http.RequestAborted)).Any(
             network => network.ClusterId.Length > 0 && network.IsNamed(name));

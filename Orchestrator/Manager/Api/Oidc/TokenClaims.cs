@@ -69,7 +69,6 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
         or UnicodeCategory.Format or UnicodeCategory.Surrogate or UnicodeCategory.LineSeparator
         or UnicodeCategory.ParagraphSeparator);
 
-    /// <summary>A literal name takes precedence over a dotted path.</summary>
     private static JsonElement? Find(JsonElement parent, string path)
     {
         if (parent.ValueKind != JsonValueKind.Object)

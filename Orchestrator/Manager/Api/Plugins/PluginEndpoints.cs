@@ -59,11 +59,11 @@ internal sealed class PluginEndpoints(ApiContext context)
         ClusterFormat.Require(manager, Formats.Plugins, "plugins");
         var local = FindLocal(manager.State, name);
         var planned = PluginWrites.Apply(RecordOf(manager.State, name), local, request, enables);
-        // Changing only the failure policy bypasses a broken admission plugin, so no node's status may block it.
+        // Changing only the failure policy is the way to bypass a broken admission plugin, so it skips the node checks.
         var nodes = manager.State.Nodes.Values.Where(
             node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
         var statuses = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
-        // New settings may repair a plugin, so only a running process that would fail to restart blocks the change.
+        // New settings may repair a broken plugin, so only nodes on which the plugin is running can block the change.
         if (!enables)
             statuses = statuses.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
         var warnings = PluginWrites.CheckNodes(planned, statuses, request.Force);

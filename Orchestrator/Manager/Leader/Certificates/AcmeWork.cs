@@ -14,7 +14,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 internal sealed partial class AcmeWork(
     CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration, ILogger logger)
 {
-    /// <summary>How long an order waits for a self-check, as in cert-manager. NAT or split DNS may fail it.</summary>
+    /// <summary>How long an order waits for the HTTP-01 self-check, which NAT or split DNS can make fail.</summary>
     public static readonly TimeSpan SelfCheckTimeout = TimeSpan.FromSeconds(20);
 
     private const int MaxChainLength = 24 * 1024;
@@ -23,7 +23,7 @@ internal sealed partial class AcmeWork(
     private static readonly TimeSpan SelfCheckPeriod = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan AttemptTimeout = TimeSpan.FromMinutes(3);
 
-    /// <summary>One attempt. It ends with a stored certificate or a stored failure.</summary>
+    /// <summary>Makes one attempt to order the certificate, and stores either the certificate or the failure.</summary>
     /// <returns>the error, or null</returns>
     public async Task<string?> OrderAsync(DomainCertificate cert, CancellationToken ct)
     {
@@ -90,7 +90,7 @@ internal sealed partial class AcmeWork(
             : stored with { Current = RenewalWindows.Apply(stored, response, context.Random(), context.Now) }, ct);
     }
 
-    /// <summary>Ends the backoff if the domain now leads to the gateway.</summary>
+    /// <summary>Ends the backoff if the host's HTTP-01 challenge now reaches the gateway.</summary>
     public async Task RecheckAsync(DomainCertificate cert, CancellationToken ct)
     {
         if (await SelfCheckAsync(cert.Host, ct) is null)
@@ -103,7 +103,6 @@ internal sealed partial class AcmeWork(
         context.Store.Current.All(StoredKinds.AcmeAccounts).GetValueOrDefault(account.Key) is { } stored
         && stored.Thumbprint == account.Thumbprint ? stored : null;
 
-    /// <summary>Resumes the stored order, or starts a new one.</summary>
     private async Task AttemptAsync(DomainCertificate cert, CancellationToken ct)
     {
         if (CertificateSources.AcmeRefusal(settings, cert.Host, cert.Namespace) is { } refusal)
@@ -194,7 +193,7 @@ internal sealed partial class AcmeWork(
         }
     }
 
-    /// <summary>Certificates do not depend on the contact. The next order tries again.</summary>
+    /// <summary>A failure is only logged: certificates do not depend on the contact. The next order retries.</summary>
     private async Task<bool> TryUpdateContactAsync(AcmeClient client, CancellationToken ct)
     {
         try

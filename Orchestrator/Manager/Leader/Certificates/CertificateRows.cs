@@ -3,14 +3,15 @@ using Orchestrator.Control.Certificates;
 namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>
-/// The state transitions of a row: the stored <see cref="DomainCertificate"/> of one host. An unchanged row compares as
-/// equal. Its spare is an ACME certificate that is kept while the host uses another source, such as a secret. Pure.
+/// State transitions for the rows of the certificate table, which has one <see cref="DomainCertificate"/> per host. A
+/// transition that changes nothing returns an equal record. While a host uses another source, such as a secret, its
+/// ACME certificate is kept in <see cref="DomainCertificate.Spare"/>, so switching back needs no new order. Pure.
 /// </summary>
 internal static class CertificateRows
 {
     private const int MaxOrderFailures = 3;
 
-    /// <summary>Attempts count against a namespace's limit for this long, as orders do at Let's Encrypt.</summary>
+    /// <summary>How long an order attempt counts against its namespace's rate limit, as at Let's Encrypt.</summary>
     public static readonly TimeSpan AttemptWindow = TimeSpan.FromHours(3);
 
     /// <summary>At most four attempts in the first hour: Let's Encrypt allows five failed validations.</summary>
@@ -20,7 +21,7 @@ internal static class CertificateRows
     private static readonly TimeSpan MaxCappedBackoff = TimeSpan.FromHours(1);
     private static readonly TimeSpan MaxRateLimit = TimeSpan.FromDays(8);
 
-    /// <summary>After this, a domain counts as abandoned. CAs block names that keep failing every hour.</summary>
+    /// <summary>How long after expiry retries stay frequent. CAs block names that keep failing every hour.</summary>
     private static readonly TimeSpan UrgentAfterExpiry = TimeSpan.FromDays(30);
 
     /// <summary>Applies the namespace and certificate source that the services request. Orders nothing.</summary>
@@ -29,7 +30,7 @@ internal static class CertificateRows
     {
         if (row.Namespace != demand.Namespace)
             row = Unused(row) with { Namespace = demand.Namespace, Failure = null, Attempts = [] };
-        // An ACME certificate outlives its service, and would otherwise pass to any namespace that takes the host.
+        // Drop an ACME certificate that this namespace may not use: it can be left over from another one's service.
         if (CertificateSources.DnsRefusal(settings, row.Host, row.Namespace) is not null)
             row = row with
             {
@@ -44,7 +45,7 @@ internal static class CertificateRows
         return demand.Source == CertificateSource.Acme ? ReconcileAcme(row, settings, now) : row;
     }
 
-    /// <summary>Clears the failure, unless an unused host needs ACME: recreating a service keeps its backoff.</summary>
+    /// <summary>Clears the failure, except from None to ACME: recreating a service must not reset backoff.</summary>
     private static DomainCertificate WithSource(DomainCertificate row, CertificateSource source) => row with
     {
         Source = source,
@@ -65,7 +66,7 @@ internal static class CertificateRows
         return CertificateSources.StagingRefusal(settings, row, now) is { } reason ? Blocked(row, reason, now) : row;
     }
 
-    /// <summary>Marks the row as unused, and drops the copy of a user's key.</summary>
+    /// <summary>Marks the host as unused, and drops a certificate and key that were copied from a secret.</summary>
     public static DomainCertificate Unused(DomainCertificate row) =>
         (row.Current?.Source == CertificateSource.Secret ? row with { Current = row.Spare, Spare = null } : row) with
         {
@@ -123,7 +124,7 @@ internal static class CertificateRows
         };
     }
 
-    /// <summary>Shortened for a transient error, and to allow several attempts before a certificate expires.</summary>
+    /// <summary>The delay is capped after a transient error, and near expiry to leave time for more attempts.</summary>
     private static TimeSpan BackoffDelay(int failures, AcmeException error, TimeSpan? timeToExpiry)
     {
         var delay = TimeSpan.FromMinutes(BackoffMinutes[Math.Min(failures, BackoffMinutes.Length) - 1]);
@@ -135,7 +136,7 @@ internal static class CertificateRows
         return delay;
     }
 
-    /// <summary>Reports the namespace's limit, and keeps the last error and the count for the backoff.</summary>
+    /// <summary>Records that the namespace is rate limited. Keeps the last error and the failure count.</summary>
     public static DomainCertificate AtOrderLimit(DomainCertificate row, int limit, DateTimeOffset now)
     {
         var error = $"this namespace has reached its limit of {limit} orders in {AttemptWindow.Hours} hours; the order "
@@ -148,7 +149,7 @@ internal static class CertificateRows
             : row with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };
     }
 
-    /// <summary>A failure that no retry can resolve.</summary>
+    /// <summary>Records a failure that retrying cannot fix, so it has no retry time.</summary>
     public static DomainCertificate Blocked(DomainCertificate row, string error, DateTimeOffset now) =>
         row.Failure?.Error == error ? row : row with { Failure = new CertificateFailure { Error = error, At = now } };
 

@@ -13,7 +13,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <see cref="Attachment"/>, and <see cref="RepairAsync"/> derives the router's nftables sets from the interfaces.
 /// </summary>
 /// <param name="routerNetns">path of the router's network namespace</param>
-/// <param name="hostPid">a PID in the host's network namespace, where the Docker engine takes interfaces from</param>
+/// <param name="hostPid">a PID in the host's network namespace, where Docker expects a new interface to be</param>
 public sealed class Connector(NetworkPrograms programs, string routerNetns, int hostPid) : IDisposable
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
@@ -72,9 +72,8 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
     {
         if (_created.TryRemove(endpoint, out var created))
             return created;
-        var name = VethPair.OuterName(endpoint);
         var links = await LinksAsync(ct);
-        return links.GetValueOrDefault(name) is { } alias ? Attachment.Parse(alias) : null;
+        return links.GetValueOrDefault(VethPair.OuterName(endpoint)) is { } alias ? Attachment.Parse(alias) : null;
     }
 
     /// <returns>the 12-character endpoint IDs of all containers that are on a network here</returns>
@@ -102,7 +101,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
 
     public void Dispose() => _repairing.Dispose();
 
-    /// <summary>One run serves all earlier callers: a stopping engine removes all endpoints at once.</summary>
+    /// <summary>Coalesces all waiting callers into one run: a stopping engine removes all endpoints at once.</summary>
     private async Task RepairNextAsync()
     {
         await Task.Yield(); // lets the caller store this task first
@@ -110,7 +109,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
         lock (_lock)
             _queuedRepair = null;
 
-        // List the sets first: a join creates its interface before it adds set elements.
+        // List the sets before the interfaces: a concurrent join creates its interface before it adds set elements.
         var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListSetAsync(set, CancellationToken.None)));
         var links = await LinksAsync(CancellationToken.None);
         var changes = AttachedSets.Read(sets).Changes(links);
@@ -118,7 +117,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
             await programs.RunAsync(routerNetns, Nft, changes, CancellationToken.None);
     }
 
-    /// <summary>Creates the pair. On failure, completes the partial pair; if that fails too, recreates it.</summary>
+    /// <summary>Creates the veth pair. On failure, tries to finish the partial pair, and then to recreate it.</summary>
     private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
     {
         if (await TrySetUpAsync(exists: false) is null || await TrySetUpAsync(exists: true) is null)

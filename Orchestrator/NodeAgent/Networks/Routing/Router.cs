@@ -54,7 +54,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     internal string Netns => netns.Path;
 
-    /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
+    /// <summary>Checks the settings that can break without a notification on the host. Spawns no process.</summary>
     internal bool IsIntact() => HasVxlanNextHop() && HasDefaultRoute()
         && NamespaceThread.ReadText(settings.HostNetns, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
 
@@ -72,13 +72,12 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         var devices = owner == settings.DataDirectory ? await RouterDevicesAsync(ct) : [];
         var (uplink, vxlan) = (devices.GetValueOrDefault("up0"), devices.GetValueOrDefault("vx0"));
         // A device that was down has lost its routes and neighbors, so it counts as incomplete. A read of /proc can
-        // miss an entry, which alone must not replace the device.
+        // miss an entry, so "ip route" must confirm the loss before the device is recreated.
         var isIncomplete = vxlan is not null && !HasVxlanNextHop()
             && (await ReadAsync(["ip", "-4", "-j", "route", "show", "table", "all", "via", VxlanNextHop], ct)).IsEmpty;
         return new(uplink is not null, uplink is { IsUp: true }, isIncomplete ? "" : vxlan?.Alias);
     }
 
-    /// <summary>Creates the router unless it exists, and configures it in either case.</summary>
     internal async Task EnsureAsync(bool exists, CancellationToken ct)
     {
         if (!exists)
@@ -160,17 +159,15 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     {
         var output = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
         using var document = JsonDocument.Parse(output);
-        var names = document.RootElement.GetProperty("nftables").EnumerateArray()
+        return [.. document.RootElement.GetProperty("nftables").EnumerateArray()
             .Where(item => item.TryGetProperty("chain", out _)).Select(item => item.GetProperty("chain"))
             .Where(chain => Text(chain, "table") == "sn" && Text(chain, "family") == "inet")
-            .Select(chain => Text(chain, "name"));
-        return [.. names];
+            .Select(chain => Text(chain, "name"))];
     }
 
     /// <returns>whether no other daemon manages the host's networks</returns>
     internal async Task<bool> IsFreeAsync(CancellationToken ct) => MayManage(await OwnerAsync(ct));
 
-    /// <summary>Removes the router, if it exists.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
     {
         // Deleted first, because the kernel removes it asynchronously once its peer's namespace is deleted.
@@ -178,7 +175,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             await programs.RunAsync(settings.HostNetns, ["ip", "link", "del", "sn0"], "", ct);
         if (File.Exists(netns.Path))
         {
-            // Processes may keep the namespace alive for a while, and the device would keep its port.
+            // Processes may keep the namespace alive for a while, and vx0 would keep its UDP port bound.
             if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
                 await DeleteVxlanAsync(ct);
             await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
@@ -188,7 +185,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private bool HasVxlanNextHop() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/arp")
         .Contains($"\n{VxlanNextHop} ", StringComparison.Ordinal);
 
-    /// <summary>The default route follows the header. The rest of the table grows with the number of tasks.</summary>
+    /// <summary>Reads only the header and the default route, which is first. The table grows with the tasks.</summary>
     private bool HasDefaultRoute() => NamespaceThread.ReadText(Netns, "/proc/thread-self/net/route", maxLines: 2)
         .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
@@ -212,7 +209,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             await AddPolicyRulesAsync(family, ct);
     }
 
-    /// <summary>Routes replies by their mark before the local table: a client may use a router address.</summary>
+    /// <summary>Rules for marked replies precede the local table: a client's address may be a router's too.</summary>
     /// <remarks>Table 101 leads to the host, and 100 to other nodes. <see cref="RouterRules"/> sets marks.</remarks>
     private async Task AddPolicyRulesAsync(string family, CancellationToken ct)
     {

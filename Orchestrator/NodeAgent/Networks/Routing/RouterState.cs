@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
 /// The desired nftables rules and routes of the router: the node's network namespace that connects its tasks to the
-/// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. Held as text, to detect changes.
+/// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. All are kept as text, for diffing.
 /// <see cref="RouterRules"/> has the fixed chains that look up these elements, and explains the marks.
 /// </summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
@@ -51,8 +51,8 @@ internal sealed record RouterState(
     }
 
     /// <summary>
-    /// Keeps the routes to removed tasks of a node that still has other tasks. That node redirects the clients of a
-    /// stopping task, and their connections keep using its address.
+    /// Keeps the routes to removed tasks whose node still runs other tasks. That node redirects the clients of a
+    /// stopping task to another task, but the redirected connections keep using the old task's address.
     /// </summary>
     /// <returns>the addresses of the kept routes</returns>
     internal HashSet<IPAddress> KeepRoutesToRemovedTasks(SortedDictionary<string, KernelEntry> before)
@@ -69,7 +69,7 @@ internal sealed record RouterState(
     internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
         addresses.Select(address => Routes.Remove($"route {address}", out var route) ? route.Delete + "\n" : ""));
 
-    /// <summary>Order matters: SYN drops extend the services' chains, and the gateway gets only free ports.</summary>
+    /// <summary>Order matters: SYN drops are appended to service chains, and the gateway skips taken ports.</summary>
     private void AddLoadBalancing(
         NetworkView view, ILookup<ServiceId, RoutedTask> ready, Dictionary<NetworkId, RoutedNetwork> local,
         MeshRedirect mesh)
@@ -79,7 +79,7 @@ internal sealed record RouterState(
         foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             AddVip(route.Address, route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}"));
         AddSynDrops(view);
-        if (!view.Names.IsEmpty) // service names are like Kubernetes Services
+        if (!view.Names.IsEmpty) // a service name is a separate object with a virtual IP, like a Kubernetes Service
             AddServiceNames(view, local, mesh);
         foreach (var port in ProxyRules.GatewayPorts(view))
             AddGateway(port, view);
@@ -143,7 +143,7 @@ internal sealed record RouterState(
         Dictionary<NetworkId, RoutedNetwork> local, MeshRedirect mesh)
     {
         var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
-        var backends = starting is null ? ready : ready.DefaultIfEmpty(starting); // only while none is ready
+        var backends = starting is null ? ready : ready.DefaultIfEmpty(starting); // the fallback if none is ready
         foreach (var endpoint in service.Endpoints.Where(endpoint => local.ContainsKey(endpoint.Network)))
             AddVipChains(service, endpoint, backends, view.Self, mesh);
         foreach (var port in service.Ports.Where(port => port.Published > 0))
@@ -160,7 +160,7 @@ internal sealed record RouterState(
                 continue;
             var (family, chain) = (Family(address), VipChain(address));
             var backends = targets.Where(ip => Family(ip) == family).Select(ip => $"{ip}").ToArray();
-            var rules = string.Concat((service.Http?.MeshPorts ?? []) // the service mesh takes its ports first
+            var rules = string.Concat((service.Http?.MeshPorts ?? []) // service mesh redirects precede the DNAT
                 .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
                 .Select(port => ProxyRules.MeshRules(port, IpKeyword(address), mesh.HasSocketMatch)));
             if (backends.Length > 0)
@@ -172,8 +172,8 @@ internal sealed record RouterState(
     }
 
     /// <summary>
-    /// Drops new connections during a planned replacement: the client retransmits its SYN, and reaches the new task.
-    /// The service's own tasks are still refused: one that looks for peers while it starts would wait for itself.
+    /// Drops SYNs while a planned replacement starts, so that clients retransmit them and reach the new task. The
+    /// service's own tasks are exempt and are refused: a starting task that looks for its peers would wait for itself.
     /// </summary>
     private void AddSynDrops(NetworkView view)
     {
@@ -210,7 +210,7 @@ internal sealed record RouterState(
                 }
     }
 
-    /// <summary>A service that publishes the port keeps it: two elements with one key would fail all rules.</summary>
+    /// <summary>Skips a port that a service publishes: a duplicate map key would fail the whole ruleset.</summary>
     private void AddGateway(uint port, NetworkView view)
     {
         var chain = $"pub_tcp_{port}";
@@ -248,7 +248,7 @@ internal sealed record RouterState(
                 AddRedirects(stale, ready[stale.Key].Where(task => task.Node == view.Self), view.Self);
     }
 
-    /// <summary>Addresses of removed or unready local tasks for published ports, each with its last service.</summary>
+    /// <summary>Maps the ingress addresses of removed or unready local tasks to the services that had them.</summary>
     private static Dictionary<IPAddress, ServiceId> StaleIngressIps(NetworkView view)
     {
         var former = new Dictionary<IPAddress, ServiceId>();
@@ -264,7 +264,7 @@ internal sealed record RouterState(
         return former;
     }
 
-    /// <summary>False if a published port belongs to one replica, whose clients no other task may get.</summary>
+    /// <summary>A port that targets one specific replica must not be redirected to another task.</summary>
     private static bool CanRedirect(RoutedService service) =>
         service.Ports.Any(port => port.Published > 0) && !service.Ports.Any(port => SlotTargets.IsSlotPort(port.Name));
 
@@ -303,7 +303,7 @@ internal sealed record RouterState(
         return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
     }
 
-    /// <summary>A packet that races a rule update finds an empty map. The drop gives a retry, not a refusal.</summary>
+    /// <summary>During a rule update, a packet may find the map empty. It is dropped, so the client retries.</summary>
     /// <param name="match">empty, or conditions with a trailing space</param>
     internal static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
 

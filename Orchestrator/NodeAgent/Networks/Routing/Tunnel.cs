@@ -116,7 +116,6 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         await programs.RunAsync(settings.HostNetns, command, "", ct);
     }
 
-    /// <summary>Tests for support in a temporary namespace.</summary>
     private async Task<bool> HasWireGuardAsync(CancellationToken ct)
     {
         if (settings.WireGuardProgram.Length > 0)

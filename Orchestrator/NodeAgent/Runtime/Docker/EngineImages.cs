@@ -23,7 +23,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
     public Task<IList<ImagesListResponse>> ListAsync(CancellationToken ct) =>
         client.RequestAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), DiskTimeout, ct);
 
-    /// <summary>The image IDs of all containers, even stopped ones, except swarmnet's never-started helpers.</summary>
+    /// <summary>The image IDs of all containers, even stopped ones, except helper containers that never run.</summary>
     public async Task<HashSet<string>> ListUsedAsync(CancellationToken ct)
     {
         var containers = await client.RequestAsync(
@@ -42,7 +42,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
         return client.RequestAsync((docker, token) => docker.Images.TagImageAsync(id, target, token), ct);
     }
 
-    /// <summary>Removes a name, and the image with its last name. Untagged parents, the build cache, stay.</summary>
+    /// <summary>Untags the image, and deletes it if no tag is left. Keeps its parents as the build cache.</summary>
     public Task RemoveAsync(string name, CancellationToken ct) => client.RemoveAsync(
         (docker, token) => docker.Images.DeleteImageAsync(name, new() { NoPrune = true }, token), DiskTimeout, ct);
 
@@ -78,7 +78,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
             new() { Quiet = true }, archive, new SyncProgress<JSONMessage>(_ => { }), token),
         SaveStartTimeout, ct);
 
-    /// <summary>The engine verifies each new layer against the configuration.</summary>
+    /// <summary>Loads an image. The engine verifies each new layer against the image's config.</summary>
     /// <param name="blobs">see <see cref="ImageTransfer.WriteArchiveAsync"/></param>
     /// <returns>why the engine refused the image; empty if it did not</returns>
     /// <exception cref="IOException">the input ended early or stalled, or does not fit on the disk</exception>

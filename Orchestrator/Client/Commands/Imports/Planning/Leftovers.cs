@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="IsStuck">its node is down or unreachable, so waiting does not help</param>
 internal sealed record Leftover(string Text, bool IsStuck);
 
-/// <summary>Checks during an import that a stopped service's tasks have ended, in Docker Swarm or swarmnet.</summary>
-/// <param name="nodes">the nodes of the system that owns the tasks</param>
+/// <summary>Finds the tasks of a stopped service that may still run during an import, in Swarm or swarmnet.</summary>
+/// <param name="nodes">the nodes of the orchestrator that owns the tasks</param>
 /// <param name="hostOf">the swarmnet host name for a node id</param>
 /// <param name="isAssumedDown">whether the user has declared a node powered off, with <c>--assume-down</c></param>
 internal sealed class Leftovers(
@@ -26,7 +26,7 @@ internal sealed class Leftovers(
 
     private Leftover? OfTask(TaskDto task)
     {
-        // An import stops ("holds") a service with a constraint that no node meets, so a held task never starts.
+        // An import stops a service by adding a constraint that no node meets, so a task that has it never starts.
         if (CutoverRecord.HasStopConstraint(task)
             || task.Status.State is "complete" or "shutdown" or "failed" or "rejected")
             return null;
@@ -36,8 +36,8 @@ internal sealed class Leftovers(
                 : new Leftover($"task {task.Id} may still be scheduled", IsStuck: false);
         if (!IsDown(node))
             return new Leftover($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
-        var isStopped = isAssumedDown(node) || isAssumedDown(NameOf(node)) || HasEnded(task, node);
-        return isStopped ? null : Unconfirmed(NameOf(node));
+        var isAccountedFor = isAssumedDown(node) || isAssumedDown(NameOf(node)) || IsCoveredByEngine(task, node);
+        return isAccountedFor ? null : Unconfirmed(NameOf(node));
     }
 
     private bool IsUnconfirmed(string host) => !engines.Reachable.Contains(host) && !isAssumedDown(host);
@@ -46,8 +46,9 @@ internal sealed class Leftovers(
         $"node {node} is unreachable and may still run a task: bring it back, or power it off and add "
             + $"--assume-down {node}", IsStuck: true);
 
-    /// <summary>A started task has ended if its reachable engine lacks the container. Others may yet start.</summary>
-    private bool HasEnded(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
+    /// <summary>If the task has started and its engine is reachable, the engine's container list shows whether it
+    /// still runs. A task that has not started yet may create a container later.</summary>
+    private bool IsCoveredByEngine(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
         && hostOf(node) is { } host && engines.Reachable.Contains(host);
 
     private bool IsDown(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };

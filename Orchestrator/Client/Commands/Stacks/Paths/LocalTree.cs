@@ -12,7 +12,7 @@ internal sealed class LocalTree
     private readonly Dictionary<string, BundleEntry> _entries = new(StringComparer.Ordinal);
 
     /// <summary>The entries whose modes come from the local file system.</summary>
-    private readonly HashSet<string> _local = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _fromDisk = new(StringComparer.Ordinal);
 
     private long _bytes;
 
@@ -39,10 +39,10 @@ internal sealed class LocalTree
     private static string TooLarge => $"it exceeds the limit of {TaskFileSpecDto.SecretBytes / 1024} KiB compressed, "
         + $"{FileBundle.MaxBytes >> 20} MiB uncompressed or {FileBundle.MaxEntries} entries";
 
-    /// <summary>Such a file only keeps its folder in version control.</summary>
+    /// <summary>Such a file exists only to keep an empty folder in version control.</summary>
     public static bool IsPlaceholder(string name) => name is ".gitkeep" or ".gitignore" or ".keep";
 
-    /// <param name="excluded">relative to the path</param>
+    /// <param name="excluded">paths to skip, relative to <paramref name="path"/></param>
     public static LocalTree Read(CliContext host, string path, IReadOnlyCollection<string> excluded)
     {
         var tree = new LocalTree();
@@ -62,7 +62,8 @@ internal sealed class LocalTree
 
     public bool HasFile(string name) => _entries.GetValueOrDefault(name)?.Kind == BundleKind.Regular;
 
-    /// <summary>Docker cannot create a mount point in a read-only folder, and in a volume it counts as data.</summary>
+    /// <summary>Adds the mount point of a nested mount to the archive. Docker cannot create one in a read-only folder,
+    /// and one that it creates in a volume would count as the volume's data.</summary>
     public void AddMountPoint(string name, bool isFile)
     {
         var entry = new BundleEntry(name, isFile ? BundleKind.Regular : BundleKind.Folder, FolderMode, []);
@@ -73,10 +74,10 @@ internal sealed class LocalTree
             _entries[name] = isFile ? entry with { Mode = (UnixFileMode)0b110_100_100 } : entry;
     }
 
-    /// <summary>The bundle as if checked out with another umask. Entries with an explicit mode keep it.</summary>
+    /// <summary>Packs the files as if they were checked out with another umask. Non-default modes are kept.</summary>
     public byte[] PackWithUmask(UnixFileMode localUmask, UnixFileMode otherUmask) => FileBundle.Pack(
     [
-        .. _entries.Values.Select(entry => _local.Contains(entry.Name) && entry.Mode == ModeWith(entry, localUmask)
+        .. _entries.Values.Select(entry => _fromDisk.Contains(entry.Name) && entry.Mode == ModeWith(entry, localUmask)
             ? entry with { Mode = ModeWith(entry, otherUmask) }
             : entry),
     ]);
@@ -111,15 +112,15 @@ internal sealed class LocalTree
         };
         _bytes += _entries[name].Content.Length;
         if (stat.Kind != PathKind.Link)
-            _local.Add(name);
+            _fromDisk.Add(name);
         if (stat.Kind != PathKind.Directory)
             return;
         foreach (var child in host.ListFolder(path) ?? [])
         {
             if (IsPlaceholder(child) || child is ".git" or UploadNames.Record)
                 continue;
-            var below = Path.Join(path, child);
-            Add(host, below, Path.Join(name, child), host.Stat(below, false), excluded);
+            var childPath = Path.Join(path, child);
+            Add(host, childPath, Path.Join(name, child), host.Stat(childPath, false), excluded);
         }
     }
 

@@ -7,13 +7,11 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// <summary>Validates dependencies on other services: shared resources and start order.</summary>
 internal static class DependencyValidator
 {
-    /// <summary>The checks that need only the spec.</summary>
     public static void Check(ServiceSpec spec)
     {
         if (!Dependencies.Of(spec).Any(dependency => dependency.Network))
             return;
-        var container = spec.Template.Container;
-        var setting = container switch
+        var setting = spec.Template.Container switch
         {
             _ when spec.Endpoint is { Ports.IsEmpty: false } => "published ports",
             _ when !spec.Template.Networks.IsEmpty => "networks",

@@ -8,13 +8,13 @@ internal sealed class CircuitBreaker(long ticksPerSecond)
     /// <summary>The timestamp from which one trial request is admitted (half-open); 0 while not ejected.</summary>
     private long _trialAt;
 
-    /// <summary>The current ejection time, in timestamp units.</summary>
+    /// <summary>The duration of the current ejection, in timestamp ticks.</summary>
     private long _ejectionTicks;
     private long _ejectedAt;
 
     public bool IsEjected => Volatile.Read(ref _trialAt) != 0;
 
-    /// <summary>The last ejection was for a failed connection, which no request can cause.</summary>
+    /// <summary>The last ejection was for a connection failure, so a bad request cannot have caused it.</summary>
     public bool IsUnreachable { get; private set; }
 
     public bool Admits(long now) => Volatile.Read(ref _trialAt) <= now;
@@ -37,17 +37,17 @@ internal sealed class CircuitBreaker(long ticksPerSecond)
     public bool RecordFailure(HttpPolicy policy) =>
         Interlocked.Increment(ref _failures) >= policy.EjectAfter && policy.EjectAfter > 0;
 
-    /// <param name="isUnreachable">the task is probably starting, so its ejection time doubles from 1 s</param>
+    /// <param name="isUnreachable">the task is probably still starting, so back off exponentially from 1 s</param>
     public void Eject(TimeSpan time, bool isUnreachable, long now)
     {
         IsUnreachable = isUnreachable;
-        var full = (long)(time.TotalSeconds * ticksPerSecond);
+        var maxTicks = (long)(time.TotalSeconds * ticksPerSecond);
         if (!isUnreachable)
-            _ejectionTicks = full;
+            _ejectionTicks = maxTicks;
         else if (!IsEjected || _ejectionTicks == 0)
-            _ejectionTicks = Math.Min(full, ticksPerSecond); // the first ejection lasts one second
+            _ejectionTicks = Math.Min(maxTicks, ticksPerSecond); // the first ejection lasts one second
         else if (now - _ejectedAt >= _ejectionTicks)
-            _ejectionTicks = Math.Min(full, _ejectionTicks * 2); // a trial request has failed
+            _ejectionTicks = Math.Min(maxTicks, _ejectionTicks * 2); // a trial request has failed
         else
             return; // a failure within the current ejection does not extend it
         _ejectedAt = now;

@@ -7,16 +7,16 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
-/// Forwards a request of the gateway or the service mesh. The upstream is its service, and a backend is one task. A
-/// failure is retried on another task if that is safe. With a hold policy, the request is queued ("held") while no task
-/// is reachable, as after scaling to zero. A <see cref="LocalReply"/> is a response that the proxy creates itself.
+/// Forwards a request of the gateway or the service mesh to a backend (a task) of its upstream (the service). A failed
+/// request is retried on another task if that is safe. If the service has a <see cref="HoldPolicy"/>, the request waits
+/// in a queue while no task is reachable, as after scaling to zero. The proxy's own responses are local replies.
 /// </summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
 {
     /// <summary>The HTTP/2 error code REFUSED_STREAM.</summary>
     private const int RefusedStream = 7;
 
-    /// <summary>A client that disconnects after this time counts as a failure of a canary, which may hang.</summary>
+    /// <summary>If a client disconnects after waiting this long, canary analysis counts the task as hanging.</summary>
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(1);
 
     private static readonly ForwarderRequestConfig Http1 = ConfigFor(HttpVersion.Version11);
@@ -29,9 +29,9 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     public async ValueTask<LocalReply?> ForwardAsync(Exchange exchange)
     {
         var (upstream, attempt, http) = (exchange.Upstream!, exchange.Attempt, exchange.Http);
-        var hold = upstream.Service.Http.Hold;
-        if (hold is not null && upstream.EndsIdlePeriod(exchange.BeganAt))
-            held.Announce(upstream.Service.Id); // reports that the service needs a task
+        var queuePolicy = upstream.Service.Http.Hold;
+        if (queuePolicy is not null && upstream.EndsIdlePeriod(exchange.BeganAt))
+            held.Announce(upstream.Service.Id); // requests a task, in case the service was scaled to zero
         if (!upstream.TryEnter())
             return LocalReply.Overloaded;
         try
@@ -39,11 +39,12 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             upstream.Budget.CountRequest();
             var backend = attempt.BeginRequest();
             var (reply, isHttp2) = (LocalReply.NoTask, UsesHttp2(exchange));
-            hold ??= upstream.Service.Http.Hold; // the configuration that removed the last task may have added it
-            var mayHold = hold is not null;
-            while (backend is not null || mayHold)
+            // Read again: the configuration update that removed the last task may also have enabled queueing.
+            queuePolicy ??= upstream.Service.Http.Hold;
+            var mayQueue = queuePolicy is not null;
+            while (backend is not null || mayQueue)
             {
-                backend ??= await WaitForBackendAsync(exchange, hold!, reply == LocalReply.ConnectFailed);
+                backend ??= await WaitForBackendAsync(exchange, queuePolicy!, reply == LocalReply.ConnectFailed);
                 if (backend is null)
                     return exchange.Hold?.Refusal ?? LocalReply.TooManyHeld;
                 attempt.StartAttempt(backend);
@@ -62,14 +63,14 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                     return RefuseStream(exchange);
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
 
-                hold ??= upstream.Service.Http.Hold;
-                mayHold = hold is not null && MayHoldAfter(attempt, reply);
-                if (!mayHold || attempt.HasAlternative()) // a task that is being waited for must not be ejected
+                queuePolicy ??= upstream.Service.Http.Hold;
+                mayQueue = queuePolicy is not null && MayQueueAfter(attempt, reply);
+                if (!mayQueue || attempt.HasAlternative()) // never eject the task that the request will wait for
                     RecordOutcome(exchange, backend, reply);
-                var isFinal = reply is null && attempt.RetryBackend is null; // no response was withheld for a retry
+                var isFinal = reply is null && attempt.RetryBackend is null; // the task's response is not retried
                 if (http.Response.HasStarted || isFinal)
                     return EndResponse(exchange, reply);
-                backend = PrepareRetry(exchange, reply, mayHold);
+                backend = PrepareRetry(exchange, reply, mayQueue);
             }
             return reply;
         }
@@ -80,7 +81,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         }
     }
 
-    /// <summary>In the mesh (no route), a caller that speaks HTTP/2 knows that the tasks do.</summary>
+    /// <summary>A request without a route is from the service mesh, whose callers know the tasks' protocol.</summary>
     private static bool UsesHttp2(Exchange exchange) =>
         exchange.Attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(exchange.Http.Request.Protocol));
 
@@ -92,11 +93,11 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     }
 
     /// <summary>Discards the failed response. Returns the task for the next attempt, or null.</summary>
-    private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayHold)
+    private static Backend? PrepareRetry(Exchange exchange, LocalReply? reply, bool mayQueue)
     {
         var backend = exchange.Attempt.RetryBackend ?? ChooseRetryBackend(exchange.Attempt, reply!);
-        if (backend is null && mayHold)
-            exchange.Attempts--; // a failed connection that leads to waiting uses up no retry
+        if (backend is null && mayQueue)
+            exchange.Attempts--; // a request that is queued after a failed connection does not use up a retry
         exchange.Http.Response.Clear();
         return backend;
     }
@@ -119,8 +120,8 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         return null;
     }
 
-    /// <summary>The only task may not listen yet, or may just have left. That is not a failure.</summary>
-    private static bool MayHoldAfter(ForwardAttempt attempt, LocalReply? reply) =>
+    /// <summary>A failed connection may mean only that the task is not listening yet, or was just removed.</summary>
+    private static bool MayQueueAfter(ForwardAttempt attempt, LocalReply? reply) =>
         reply == LocalReply.ConnectFailed && !attempt.HasReadBody && attempt.SuspectedCrashes == 0;
 
     private static Backend? ChooseRetryBackend(ForwardAttempt attempt, LocalReply reply) =>
@@ -199,7 +200,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             backend.Breaker.RecordSuccess();
     }
 
-    /// <summary>HttpClient resends a stream after a refusal or GOAWAY; YARP then throws on the consumed body.</summary>
+    /// <summary>Detects a refused stream or GOAWAY: HttpClient resends, and YARP throws on the consumed body.</summary>
     private static bool WasRefused(ForwarderError? error, HttpContext http) =>
         error == ForwarderError.Request && http.GetForwarderErrorFeature()?.Exception?.GetBaseException()
             is InvalidOperationException and not ObjectDisposedException;

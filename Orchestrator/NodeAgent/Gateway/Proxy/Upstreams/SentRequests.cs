@@ -3,7 +3,8 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>Records whether HttpClient has written a request. One that was never sent is safe to retry.</summary>
-/// <remarks>HttpClient silently retries, so a request that crashed its task gets "connection refused" too.</remarks>
+/// <remarks>The error alone does not tell. If a request crashes its task, HttpClient retries it silently and reports
+/// "connection refused", just as for a request that was never sent.</remarks>
 internal static class SentRequests
 {
     private static readonly HttpRequestOptionsKey<string> Sent = new("sent");
