@@ -3,10 +3,9 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>Decides when to take a snapshot, and how much of the log to keep. Used by the node's loop only.</summary>
-/// <remarks>
-/// The newest entries are kept for lagging members, since they are cheaper to send than a snapshot. While the disk
-/// encryption key is rotated, they are kept in memory only, and any new entry triggers a snapshot. The old key's files
-/// can be deleted once the latest two snapshots and the log after the older one use the new key.
+/// <remarks>The newest entries are kept for lagging members, since they are cheaper to send than a snapshot. During a
+/// rotation of the disk encryption key, these entries are kept in memory only, and any new entry triggers a snapshot.
+/// The old key's files can be deleted once the last two snapshots and the log after the older one use the new key.
 /// </remarks>
 internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
 {
@@ -16,33 +15,33 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     /// <summary>Up to this size in bytes, a snapshot is cheap even if it compacts little of the log.</summary>
     private const long SmallState = 4 * 1024 * 1024;
 
-    /// <summary>A larger state is snapshotted once the log, which a restart replays, is a quarter its size.</summary>
+    /// <summary>A larger state waits until the log, which a restart must replay, reaches 1/4 of its size.</summary>
     private const int StateToLogRatio = 4;
 
     private readonly Queue<Recent> _recent = [];
     private long _stateBytes;
     private long _recentBytes;
-    private int _entries;
-    private ulong _key;
-    private int _takenForKey;
-    private long _bytes;
+    private int _newEntries;
+    private ulong _keyId;
+    private int _snapshotsForKey;
+    private long _newBytes;
     private bool _inProgress;
     private bool _isRequested;
 
     private bool IsDue => !_inProgress && (_isRequested || IsLogLong || IsKeyRotationPending);
 
-    private bool IsLogLong => ((ulong)_entries >= Interval || _bytes >= options.SnapshotBytes) && IsWorthTheCost;
+    private bool IsLogLong => ((ulong)_newEntries >= Interval || _newBytes >= options.SnapshotBytes) && IsWorthTheCost;
 
-    private bool IsKeyRotationPending => _entries > 0 && disk.HasOldKeys && _takenForKey < MaxPerKey;
+    private bool IsKeyRotationPending => _newEntries > 0 && disk.HasOldKeys && _snapshotsForKey < MaxPerKey;
 
     private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
 
-    private bool IsWorthTheCost => _stateBytes <= SmallState || _bytes >= _stateBytes / StateToLogRatio;
+    private bool IsWorthTheCost => _stateBytes <= SmallState || _newBytes >= _stateBytes / StateToLogRatio;
 
     public void OnApplied(LogEntry applied)
     {
-        _entries++;
-        _bytes += applied.Payload.Length;
+        _newEntries++;
+        _newBytes += applied.Payload.Length;
         _recent.Enqueue(new Recent(applied.Index, applied.Payload.Length));
         _recentBytes += applied.Payload.Length;
         while (_recent.Count > options.KeptEntries || _recentBytes > options.KeptBytes)
@@ -55,7 +54,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     /// <summary>Resets the counters after a leader's snapshot was installed.</summary>
     public void Reset()
     {
-        (_entries, _bytes, _recentBytes) = (0, 0, 0);
+        (_newEntries, _newBytes, _recentBytes) = (0, 0, 0);
         _recent.Clear();
     }
 
@@ -63,15 +62,15 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     /// <param name="onDone">called on the loop with the first log index to keep</param>
     public void TakeIfDue(AppliedState applied, ReplicatedState state, Action<AppliedState, ulong> onDone)
     {
-        if (disk.KeyId != _key)
-            (_key, _takenForKey) = (disk.KeyId, 0);
+        if (disk.KeyId != _keyId)
+            (_keyId, _snapshotsForKey) = (disk.KeyId, 0);
         if (!IsDue)
             return;
         (_inProgress, _isRequested) = (true, false);
         if (disk.HasOldKeys)
-            _takenForKey++;
+            _snapshotsForKey++;
         var keepFrom = _recent.TryPeek(out var oldest) ? oldest.Index : applied.Position.Index + 1;
-        (_entries, _bytes) = (0, 0);
+        (_newEntries, _newBytes) = (0, 0);
         disk.WriteSnapshot(applied, state.CaptureSnapshot(), bytes =>
         {
             _stateBytes = bytes;

@@ -1,16 +1,17 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Sets the thresholds by which a backup detects a wiped and reinitialized database. They come from the last
-/// backup or restore of the same lineage (the ID of a volume's data). Pure.</summary>
+/// <summary>Sets the thresholds with which a backup detects that a database was wiped and reinitialized. They come from
+/// the last backup or restore of the same data. A volume's lineage is the ID of its data. Pure.</summary>
 internal static class DataLossCheck
 {
     /// <summary>Adds the thresholds to a request that reads the volume while its tasks run.</summary>
-    /// <param name="copy">the volume's data on the node that runs the backup</param>
+    /// <param name="copy">the volume on the node that runs the backup</param>
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
         var isInGroup = run.Group.Length > 0; // several volumes are saved together
         var nodeChecksGroups = node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) == true;
+        // AcceptsData: the user has confirmed that the current data supersedes the earlier snapshots.
         if (run.AcceptsData || run.Lineage != copy.Lineage || (isInGroup && !nodeChecksGroups))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
@@ -21,28 +22,30 @@ internal static class DataLossCheck
         return WithSizeCheck(WithAgeCheck(request, run, copy, last), last, isInGroup);
     }
 
-    /// <summary>The data counts as wiped if all files are newer than the last run. That is normal, and not checked,
-    /// after a move to a new copy, and for a database replica, which may fetch its data from the others.</summary>
+    /// <summary>The data counts as wiped if all files were created after the last run. The check is skipped where new
+    /// files are normal: after a volume move, and in a database replica, which may resync from its peers.</summary>
     private static ResticStreamRequest WithAgeCheck(
         ResticStreamRequest request, BackupRun run, Volume copy, BackupRun last)
     {
-        var isSameCopy = copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt);
-        return run.Replica is null && isSameCopy
+        var isSameVolume = copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt);
+        return run.Replica is null && isSameVolume
             ? request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) }
             : request;
     }
 
     private static ResticStreamRequest WithSizeCheck(ResticStreamRequest request, BackupRun last, bool isInGroup)
     {
-        // In a group, the data must also have halved: a cache that each start rebuilds would fail all its volumes.
+        // In a group, new files count as a wipe only if the size has also halved. Otherwise, a cache that is rebuilt at
+        // every start would fail the backup of the whole group.
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
-        // A dump must not have halved, even if the dump command has changed, since the new one may fail silently.
+        // A dump of under half the last size is rejected, even after a change of the command, which may fail silently.
         var areBothDumps = request.Operation == ResticOperation.BackUpStream && !last.Settings.Command.IsEmpty;
         return areBothDumps ? request with { MinDumpBytes = last.BytesDone / 2 } : request;
     }
 
-    /// <summary>For a database in one file, such as SQLite. Small state files vary too much in size.</summary>
+    /// <summary>Detects the wipe of a single-file database, such as SQLite: the size drops below a tenth. Returns 0
+    /// (no check) after a dump, and for small volumes, whose size varies too much.</summary>
     private static long MinFileBytesAfter(BackupRun last) =>
         last.Settings.Command.IsEmpty && last.BytesDone >= 64 * 1024 ? last.BytesDone / 10 : 0;
 }

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Networks;
 
-/// <summary>Chooses IPv4 subnets that no network has, and if possible no node has a route to. Pure.</summary>
+/// <summary>Allocates IPv4 subnets that overlap no network and, if possible, no route of any node. Pure.</summary>
 public sealed class FreeSubnets
 {
     /// <summary>Used when every free subnet of the default pool overlaps a route of some host.</summary>
@@ -37,7 +37,7 @@ public sealed class FreeSubnets
 
     /// <summary>Takes the first free subnet. If every one overlaps a route, the widest routes are disregarded first:
     /// they are the least likely to have a host at any given address.</summary>
-    /// <param name="prefix">the preferred prefix length; the result's may be up to the cluster's subnet size</param>
+    /// <param name="prefix">the preferred prefix length; smaller subnets are tried down to SubnetSize</param>
     /// <returns>null when the pools are exhausted</returns>
     public AddressBlock? Take(int prefix)
     {
@@ -45,7 +45,7 @@ public sealed class FreeSubnets
             return null;
         var pools = _spec.AddressPools.IsEmpty ? _pools.AddRange(SparePools) : _pools;
         var subnet = _routes.Select(route => route.Prefix).Distinct().Order()
-            .Select(widest => Find(pools, prefix, _routes.Where(route => route.Prefix >= widest)))
+            .Select(minPrefix => Find(pools, prefix, _routes.Where(route => route.Prefix >= minPrefix)))
             .FirstOrDefault(found => found is not null) ?? fallback;
         _taken.Add(subnet);
         return subnet;

@@ -6,13 +6,15 @@ namespace Orchestrator.Control.Safety;
 /// <summary>Finds the services that refer to a service. <see cref="Claim"/> indexes the references. Pure.</summary>
 internal static class Dependents
 {
-    /// <summary>Services of any namespace that depend on it: to start, for network or volumes, or for auth.</summary>
+    /// <summary>The services, in any namespace, that wait for this service to start, share its network or volumes, or
+    /// authenticate requests through it.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
         ReferrerKeys(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
             .OfType<Service>().Concat(AuthServers.SitesOf(state, service.Id))
             .Where(other => other.Id != service.Id).DistinctBy(other => other.Id);
 
-    /// <summary>Like <see cref="Of"/> without auth, but as newest revisions, which outlive a removed service.</summary>
+    /// <summary>Like <see cref="Of"/>, but ignores authentication and returns each dependent's newest revision. This
+    /// also finds removed services, whose revisions are kept.</summary>
     public static IEnumerable<ServiceRevision> RevisionsOf(StateSnapshot state, ServiceRevision service) =>
         ReferrerKeys(state, service.ServiceId, service.Spec).Select(key => state.Revisions.GetValueOrDefault(key))
             .OfType<ServiceRevision>().Where(other => other.ServiceId != service.ServiceId

@@ -7,11 +7,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier ones. A
-/// prepared task has the desired state Ready: it is set up, but not started. As in Swarm, states are ordered, and
-/// desired states above Complete mean "stop". An <see cref="AvailabilityGate"/> checks stops against budgets.
-/// </summary>
+/// <summary>A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier
+/// ones. A prepared task has the desired state Ready: it is set up, but not started. As in Swarm, states are ordered,
+/// and desired states above Complete mean "stop". An <see cref="AvailabilityGate"/> checks each stop against the
+/// disruption budgets.</summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
     /// <summary>Blocked stops are polled: no event signals a change in a disruption budget or a restore.</summary>
@@ -47,13 +46,13 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         }
     }
 
-    /// <summary>Slots first start in ascending order, as in a StatefulSet; see <see cref="OrderedStart"/>.</summary>
+    /// <summary>New slots start in ascending order, as in a StatefulSet; see <see cref="OrderedStart"/>.</summary>
     public bool IsOrdered { get; } =
         context.State.Service(service) is { } stored && IdentityOptions.Ordered.Of(stored.Spec);
 
     public DateTimeOffset Now => context.Now;
 
-    /// <summary>A copy: a step may change the plan while it reads.</summary>
+    /// <summary>A snapshot, so that a step may change the plan while it iterates over the tasks.</summary>
     public ImmutableArray<ServiceTask> Tasks => _snapshot ??= [.. _tasks.Values];
 
     /// <summary>Tasks desired to run, except those on a down node that <see cref="Failover"/> is replacing.</summary>
@@ -79,11 +78,10 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
     public void BumpVersion(ServiceTask task) => MarkChanged(task.Key);
 
-    /// <summary>Preconditions: the tasks that must be unchanged for the admitted stops to be safe.</summary>
+    /// <summary>The tasks that must be unchanged at commit time for the admitted stops to be safe.</summary>
     public IEnumerable<Change> Preconditions() =>
         _gate?.Preconditions().Where(condition => !_changedKeys.Contains(condition.Key)) ?? [];
 
-    /// <summary>Creates an availability gate that counts the tasks that the plan has stopped so far.</summary>
     public AvailabilityGate NewGate()
     {
         var gate = new AvailabilityGate(State, Now);
@@ -92,8 +90,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return gate;
     }
 
-    /// <summary>Whether the task could be stopped now. If so, it counts as stopped.</summary>
-    /// <param name="gate">by default the plan's own, whose preconditions join the transaction</param>
+    /// <summary>Whether the task may be stopped now. If so, the gate counts it as stopped in later checks.</summary>
+    /// <param name="gate">null for the plan's own gate, whose preconditions are added to the transaction</param>
     public bool TryAdmitStop(ServiceTask task, StopCause cause, AvailabilityGate? gate = null) =>
         PermitFor([task], cause, gate) is not null;
 
@@ -129,7 +127,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public void Retire(ServiceTask task) => PutIfChanged(StopPermit.Retire(_tasks[task.Key]));
 
     /// <summary>Allows a prepared task to start.</summary>
-    /// <param name="after">the task whose end the node must wait for; null for none</param>
+    /// <param name="after">the task that must exit before the node starts this one; null for none</param>
     public void AllowStart(ServiceTask task, ServiceTask? after)
     {
         if (after is null)
@@ -138,7 +136,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Put(_tasks[task.Key] with { StartsAfter = after.Id });
     }
 
-    /// <summary>Cancels the task's move to another node, and allows no other before the given time.</summary>
+    /// <summary>Cancels the task's move to another node, and prevents further moves until the given time.</summary>
     public void CancelMove(ServiceTask task, DateTimeOffset until) =>
         Put(StopPermit.CancelMove(_tasks[task.Key]) with { StaysUntil = until });
 
@@ -210,7 +208,6 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         return new Decision(changes.ToImmutable(), _wakeAt);
     }
 
-    /// <summary>Adds what a new task inherits from the task that it replaces.</summary>
     private RestartRecord Inherit(RestartRecord restart)
     {
         if (State.Task(restart.Replaces) is not { } replaced)
@@ -220,7 +217,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             {
                 IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
             };
-        // A replaced task that never got a node passes on its predecessor, whose resources are still reserved.
+        // If the replaced task was never placed, the new one replaces its predecessor, whose resources stay reserved.
         return RetainedResources.PredecessorOf(State, replaced) is { } stopped
             ? restart with { Replaces = stopped.Id }
             : restart;

@@ -21,8 +21,8 @@ public static class AutoscaledReplicas
     public static ServiceSpec ScaledSpecOf(this StateSnapshot state, Service service) =>
         With(service.Spec, state.ReplicasOf(service));
 
-    /// <summary>While autoscaling stays on, the stored count never changes, so that a deployment with only a different
-    /// count changes nothing.</summary>
+    /// <summary>The spec to store. While autoscaling stays on, the old replica count is kept, so that a deployment
+    /// that differs only in the count is a no-op.</summary>
     /// <param name="old">null for a new service</param>
     public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false)
     {

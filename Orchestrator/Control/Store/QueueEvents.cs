@@ -4,10 +4,9 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// The events of fair-share scheduling queues. A hold sets a node's capacity aside for a pending task. All managers
-/// must derive the same events, so these need storage format 15, which excludes managers before version 0.3.
-/// </summary>
+/// <summary>The events of fair-share scheduling queues. A "hold" event reports that a node's capacity is reserved for
+/// a pending task. All managers must derive the same events, so these events require storage format 15, which managers
+/// before version 0.3 do not support.</summary>
 internal static class QueueEvents
 {
     public const string Preempt = "preempt";

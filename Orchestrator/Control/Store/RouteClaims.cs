@@ -8,10 +8,10 @@ public static class RouteClaims
     /// <summary>Services that use an authentication service (forward auth).</summary>
     public const string OnForwardAuth = "route-auth/";
 
-    /// <summary>Services that still serve routes removed from their spec, until the new owner is ready.</summary>
+    /// <summary>Services that keep serving a route removed from their spec until its new service is ready.</summary>
     public const string OnFormerRoutes = "route-former/";
 
-    /// <summary>Services whose earlier revisions may still get requests, so their access rules still apply.</summary>
+    /// <summary>Services whose earlier revisions may still get requests, so the old access rules still apply.</summary>
     public const string OnEarlierRules = "route-earlier/";
 
     public static IEnumerable<string> Of(Service service)

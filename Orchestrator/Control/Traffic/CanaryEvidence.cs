@@ -11,19 +11,17 @@ internal readonly record struct CanarySample(AttemptTally Canary, AttemptTally O
         new(Canary.Plus(canary), Old.Plus(old), FailingPolls + (canary.Failures > 0 ? 1 : 0));
 }
 
-/// <summary>Metrics that compare an update's canary with the old revision. A new leader starts again. Pure.</summary>
+/// <summary>Compares an update's canary with the old revision. A new leader starts counting from zero. Pure.</summary>
 public sealed record CanaryEvidence(DateTimeOffset Since)
 {
-    /// <summary>A task without a readiness probe refuses connections until it listens.</summary>
+    /// <summary>A task's first seconds do not count: without a readiness probe, it may not be listening yet.</summary>
     public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(5);
 
     /// <summary>All attempts while a canary task was ready and none was warming up.</summary>
     internal CanarySample Total { get; init; }
 
-    /// <summary>
-    /// The part of the total since the canary's last success. A canary that breaks late is ejected from load balancing,
-    /// and the few requests that still test it would disappear in the total.
-    /// </summary>
+    /// <summary>The part of <see cref="Total"/> since the canary's last success. A canary that breaks late is ejected
+    /// from load balancing and gets few requests, so its failures would barely change the total.</summary>
     internal CanarySample SinceSuccess { get; init; }
 
     /// <summary>The canary tasks that failed and were restarted.</summary>
@@ -32,10 +30,10 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     /// <summary>Nodes that did not respond to the last poll.</summary>
     public int MissingNodes { get; init; }
 
-    /// <summary>The end of the warm-up. A counter's increase counts only if its previous reading is no older.</summary>
+    /// <summary>The end of the warm-up. Only intervals between polls that start at or after it are counted.</summary>
     private DateTimeOffset CountsFrom { get; init; }
 
-    /// <summary>The last totals of each node. The first ones only set the baseline: revisions can be reused.</summary>
+    /// <summary>Each node's latest counters. The first reading is only a baseline: revisions can be reused.</summary>
     private ImmutableDictionary<NodeId, NodeTotals> Totals { get; init; } =
         ImmutableDictionary<NodeId, NodeTotals>.Empty;
 
@@ -50,10 +48,12 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
         var (canary, old, totals) = (default(AttemptTally), default(AttemptTally), Totals.ToBuilder());
         foreach (var (node, traffic) in poll.Where(report => report.Value.Error.Length == 0))
         {
-            var now = totals[node] =
+            var latest = totals[node] =
                 new NodeTotals(at, traffic.Epoch, [.. traffic.Attempts.Where(row => row.Service == service.Id)]);
-            if (Totals.TryGetValue(node, out var before) && before.At >= countsFrom)
-                (canary, old) = (canary.Plus(now.Since(before, revision)), old.Plus(now.Since(before, oldRevision)));
+            if (!Totals.TryGetValue(node, out var previous) || previous.At < countsFrom)
+                continue;
+            canary = canary.Plus(latest.Since(previous, revision));
+            old = old.Plus(latest.Since(previous, oldRevision));
         }
         return this with
         {
@@ -67,12 +67,12 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
         };
     }
 
-    /// <summary>Counting starts when every canary has warmed up, and is postponed while none serves.</summary>
+    /// <summary>The latest of the previous start, each canary's warm-up end and, if none is ready, this poll.</summary>
     private DateTimeOffset StartOfCounting(List<ServiceTask> canaries, DateTimeOffset pollStart) => canaries
         .Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
         .Append(canaries.Exists(task => task.Status.IsServing) ? null : pollStart).Max()!.Value;
 
-    /// <summary>Prefers the pre-update revision: a superseded update's canaries are no valid baseline.</summary>
+    /// <summary>Prefers the pre-update revision, since other tasks may be canaries of a superseded update.</summary>
     private static ulong? BaselineRevision(Service service, List<ServiceTask> tasks)
     {
         var previous = service.UpdateStatus!.From;
@@ -81,14 +81,13 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
         return tasks.Find(task => task.Revision != service.TemplateRevision)?.Revision ?? previous;
     }
 
-    /// <summary>
-    /// Whether the task replaces a crashed one. A moved task inherits the failure count, so this checks the
-    /// predecessor. If that was pruned before this task ran, it has crashed: a moved one is usually pruned later.
-    /// </summary>
+    /// <summary>Whether the task replaces one that crashed. The failure count alone is no proof, because a moved task
+    /// inherits it. A predecessor that was pruned before this task ran is assumed to have crashed, because the
+    /// predecessor of a moved task is usually pruned later.</summary>
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart
-        && (state.Task(restart.Replaces) is { } former
-            ? former.Status.State == TaskState.Failed && TaskEnds.CountsAsFailure(former)
+        && (state.Task(restart.Replaces) is { } predecessor
+            ? predecessor.Status.State == TaskState.Failed && TaskEnds.CountsAsFailure(predecessor)
             : task.RunningSince is null);
 
     private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)

@@ -3,10 +3,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// A pin keeps a service on the node that has the files of its relative bind mounts, like a required node affinity.
-/// The node may be a guess until a task has run there. Pins are stored in <see cref="PlacementRecord"/>s. Pure.
-/// </summary>
+/// <summary>A pin keeps a service on the node that has the files of its relative bind mounts, like a required node
+/// affinity. Until a task has run there, the pin is unconfirmed and the node may be a guess. Pins are stored in
+/// <see cref="PlacementRecord"/>s. Pure.</summary>
 public static class HostPathPins
 {
     public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
@@ -14,7 +13,7 @@ public static class HostPathPins
     public static HostPathPin? StoredFor(StateSnapshot state, ServiceSpec spec) =>
         state.Placements.IsEmpty || spec.Mode.IsPerNode ? null : state.Placements.GetValueOrDefault(KeyOf(spec))?.Pin;
 
-    /// <returns>with only the paths that the spec mounts; null if it mounts none of them</returns>
+    /// <returns>the stored pin, reduced to the paths that the spec mounts; null if it mounts none of them</returns>
     public static HostPathPin? Of(StateSnapshot state, ServiceSpec spec)
     {
         if (!spec.Template.HasMounts() || StoredFor(state, spec) is not { } pin)
@@ -35,7 +34,7 @@ public static class HostPathPins
     public static IEnumerable<PlacementRecord> RecordsIn(StateSnapshot state, string ns) =>
         state.Placements.Values.Where(record => record.Pin is { Paths.IsEmpty: false } && record.Namespace == ns);
 
-    /// <summary>Adds all records on the same node that share writable paths with these, directly or not.</summary>
+    /// <summary>Extends the first records with all on the same node that transitively share writable paths.</summary>
     public static List<PlacementRecord> WithRecordsSharingData(
         IEnumerable<PlacementRecord> first, IEnumerable<PlacementRecord> all)
     {
@@ -51,12 +50,12 @@ public static class HostPathPins
         return group;
     }
 
-    /// <summary>One of them writes to a path that the other mounts.</summary>
+    /// <summary>Whether one pin has a writable path that overlaps a path of the other.</summary>
     public static bool ShareData(HostPathPin left, HostPathPin right) =>
         left.Paths.Any(path => path.IsWritable && right.Overlaps(path.Source))
         || right.Paths.Any(path => path.IsWritable && left.Overlaps(path.Source));
 
-    /// <summary>After a host has rejoined under a new node ID, moves the pins of its former IDs to that one.</summary>
+    /// <summary>When a host rejoins under a new node ID, transfers the pins of its former IDs to the new ID.</summary>
     public static IEnumerable<Change> AfterRejoin(StateSnapshot state, Node? node)
     {
         if (node is not { IsReady: true, Description.Volumes.FormerNodeIds: { IsEmpty: false } former })
@@ -69,7 +68,7 @@ public static class HostPathPins
 
     /// <summary>Confirms the pin when a task has run, or tries another node if a path is missing there.</summary>
     /// <param name="task">the task with its new status</param>
-    /// <param name="changed">the records that this batch of statuses changes, by key</param>
+    /// <param name="changed">the uncommitted record changes of this batch of task statuses, by key</param>
     public static void UpdateFrom(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
     {
         var spec = state.SpecOf(task);
@@ -79,7 +78,8 @@ public static class HostPathPins
             return;
         if (VolumeMounts.HasRun(task))
         {
-            // A pin without paths only chose the first node. With volume failover, a confirmed pin follows the task.
+            // A pin without paths only chooses the node for the first start, so it is dropped now.
+            // A confirmed pin changes only with volume failover, where it follows the task to its new node.
             if (pin.Paths.IsEmpty)
                 changed[record.Key] = record with { Pin = null };
             else if (Of(state, spec) is not null
@@ -92,11 +92,13 @@ public static class HostPathPins
         if (!isPathMissing)
             return;
         if (pin.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
-            MovePins(WithRecordsSharingData([record], RecordsIn(state, spec.Namespace).Select(WithPendingChange)),
-                id, next, changed);
+        {
+            var records = RecordsIn(state, spec.Namespace).Select(WithPendingChange);
+            MovePins(WithRecordsSharingData([record], records), id, next, changed);
+        }
 
         PlacementRecord WithPendingChange(PlacementRecord stored) =>
-            changed.TryGetValue(stored.Key, out var now) ? now : stored;
+            changed.TryGetValue(stored.Key, out var pending) ? pending : stored;
     }
 
     /// <summary>Services that share data move together, or not at all.</summary>

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>This host's listen and advertise addresses.</summary>
 /// <param name="Listen">port 0 selects any free port</param>
 /// <param name="Advertise">port 0 means the listening port</param>
 internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
@@ -90,7 +89,6 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     public string AdvertisedFrom(IPEndPoint listening) =>
         new IPEndPoint(Advertise.Address, Advertise.Port == 0 ? listening.Port : Advertise.Port).ToString();
 
-    /// <summary>The host's addresses, IPv4 before IPv6, without loopback and IPv6 link-local ones.</summary>
     public static IReadOnlyList<HostAddress> OfThisHost() =>
     [
         .. NetworkInterface.GetAllNetworkInterfaces()
@@ -106,8 +104,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
 
     private static IPEndPoint Resolve(string text, int defaultPort, IReadOnlyList<HostAddress> host, string flag)
     {
-        var nic = host.FirstOrDefault(address => address.Interface == text);
-        if (nic is not null)
+        if (host.FirstOrDefault(address => address.Interface == text) is { } nic)
             return new IPEndPoint(nic.Address, defaultPort);
         if (!IPEndPoint.TryParse(text, out var endPoint))
             throw new FormatException(

@@ -17,7 +17,6 @@ internal sealed class ClusterServer(WebApplication application, IPEndPoint endPo
 {
     private const int MaxConnections = 20_000;
 
-    /// <summary>The bound endpoint, with the actual port.</summary>
     public IPEndPoint EndPoint => endPoint;
 
     /// <exception cref="IOException">the address cannot be listened on</exception>

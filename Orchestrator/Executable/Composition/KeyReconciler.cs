@@ -34,7 +34,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
         {
             if (!autolock.HasApplied(cluster.UnlockKey))
             {
-                // A manager that replays its log passes through keys that were replaced since.
+                // Log replay passes through outdated unlock keys, so wait until the store is up to date.
                 await node.ReadBarrierAsync(ct);
                 autolock.ApplyKey(() => store.Current.Cluster!.UnlockKey);
                 LogApplied(logger, store.Current.Cluster!.Spec.AutoLock ? "on" : "off");
@@ -48,7 +48,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             var roots = CaRotations.RootsOf(cluster);
             if (!HasStored(roots))
             {
-                // After a CA rotation (a succession), a new log key forces a snapshot without the old CA's private key.
+                // After a CA rotation, replacing the log key forces a snapshot without the old CA's private key.
                 // With that snapshot, this manager can update nodes that missed the rotation, even without a quorum.
                 if (!cluster.Successions.IsEmpty)
                     await ReplaceLogKeyAsync(ct);
@@ -69,7 +69,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
 
     private async Task ReplaceLogKeyAsync(CancellationToken ct)
     {
-        // The first call may only complete a replacement that began earlier.
+        // If a rotation is already in progress, the first call only completes it and creates no new key.
         await node.RotateKeyAsync(ct);
         await node.RotateKeyAsync(ct);
     }

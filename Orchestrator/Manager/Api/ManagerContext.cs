@@ -15,7 +15,7 @@ using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Api;
 
-/// <summary>The parts that only an active manager has, and the caller on whose behalf they are used.</summary>
+/// <summary>The components that only an active manager has, and the caller whose request they serve.</summary>
 public sealed record ManagerContext(
     StateStore Store, IProposer Proposer, IManagerGroup Group, ITaskLogs Logs, TimeProvider Time, IdSource Ids)
 {
@@ -52,7 +52,7 @@ public sealed record ManagerContext(
     /// <summary>The store is a scratch copy, and nothing outside of it may change.</summary>
     internal bool IsDryRun { get; init; }
 
-    /// <summary>The dry run prepares a deployment: its writes are stored together, unless one is refused.</summary>
+    /// <summary>This dry run stages a real deployment. Its writes are then committed together, or not at all.</summary>
     internal bool IsSubmission { get; init; }
 
     /// <summary>Set for each request by <see cref="ApiContext.RequireManager"/>.</summary>
@@ -66,7 +66,7 @@ public sealed record ManagerContext(
     /// <inheritdoc cref="ApiContext.TlsPort"/>
     internal int? TlsPort { get; init; }
 
-    /// <summary>By namespace: serializes writes under a quota, which would otherwise refuse each other.</summary>
+    /// <summary>A lock per namespace with a quota. Without it, concurrent writes would conflict.</summary>
     internal ConcurrentDictionary<string, SemaphoreSlim> QuotaWrites { get; init; } = new(StringComparer.Ordinal);
 
     internal ManagerContext For(HttpContext http) => this with

@@ -24,8 +24,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private AssignmentView _view = AssignmentView.Empty;
     private ulong _setNumber;
 
-    /// <summary>The inputs of the last write of the node, including the stored node from before that write.</summary>
-    private (Node? Row, NodeDescription? Description, int Format) _lastWrite;
+    /// <summary>The inputs of the last node update, to skip a repeat. The node is the one before the update.</summary>
+    private (Node? Stored, NodeDescription? Description, int Format) _lastWrite;
 
     /// <summary>The settings that were sent last.</summary>
     public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
@@ -77,8 +77,9 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await SendRemovedAsync(ct);
     }
 
-    /// <summary>Sends routes, files and tokens before tasks. Separate, so no idle session retains a state.</summary>
-    /// <param name="table">a state snapshot with its routes; one source, so a node knows its tasks' networks</param>
+    /// <summary>Sends routes, files and tokens before the tasks that need them. This is a separate method so that an
+    /// idle session holds no reference to an old state snapshot.</summary>
+    /// <param name="table">routes and the snapshot that they came from, so that tasks and networks agree</param>
     private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
     {
         var state = table.State;
@@ -120,22 +121,22 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private async Task WriteNodeAsync(CancellationToken ct)
     {
         var (state, description) = (context.State, Description);
-        var row = state.Node(session.Node);
-        // The number identifies the node in overlay networks. Numbers are allocated one node at a time.
-        var needsNumber = row is { Number: 0 } && description.Networking is not null
+        var stored = state.Node(session.Node);
+        // A node's number identifies it in overlay networks. Numbers are allocated one node at a time.
+        var needsNumber = stored is { Number: 0 } && description.Networking is not null
             && state.Format >= Formats.Networks;
         // Most wake-ups do not concern the stored node.
-        var isUnchanged = ReferenceEquals(row, _lastWrite.Row) && ReferenceEquals(description, _lastWrite.Description)
-            && state.Format == _lastWrite.Format;
+        var isUnchanged = ReferenceEquals(stored, _lastWrite.Stored)
+            && ReferenceEquals(description, _lastWrite.Description) && state.Format == _lastWrite.Format;
         if (!needsNumber && isUnchanged)
             return;
         // A node that has missed its heartbeats stays suspect, although its session is open.
-        if (row is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
+        if (stored is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
             return;
         await (needsNumber
             ? context.Nodes.ChangeSerialAsync(session.Node, MarkConnected, ct)
             : context.Nodes.ChangeAsync(session.Node, MarkConnected, ct));
-        _lastWrite = (row, description, state.Format);
+        _lastWrite = (stored, description, state.Format);
 
         Node? MarkConnected(Node node)
         {
@@ -162,7 +163,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         await SendAsync(settings, ct);
     }
 
-    /// <summary>Skips version 0.1, which cannot parse it. Task stops are delayed until nodes apply routes.</summary>
+    /// <summary>Skips agents of version 0.1, which cannot parse network updates. Task stops wait until nodes have
+    /// applied the new routes, so if there is nothing to send, this acknowledges on the node's behalf.</summary>
     private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
     {
         if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>The current proxy and its recent failures. The daemon and the network helper share it in a file.</summary>
+/// <summary>The ingress proxy's process and recent failures, in a file that daemon and network helper share.</summary>
 /// <param name="Pid">0 if none runs</param>
 /// <param name="Fingerprint">see <see cref="ProxyLaunch.Fingerprint"/></param>
 /// <param name="AttemptedAt">the time of the last start, measured from the host's boot</param>
@@ -27,7 +27,7 @@ internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan Attempt
     internal ProxyRecord Started(int pid, string fingerprint, TimeSpan now) =>
         new(pid, fingerprint, now, Failures, Failures < CrashLoopFailures ? "" : Error);
 
-    /// <summary>A proxy that was to be replaced stays the current one.</summary>
+    /// <summary>Keeps the PID: if a replacement fails to start, the old proxy remains the current one.</summary>
     internal ProxyRecord NotStarted(string reason, TimeSpan now) =>
         this with { AttemptedAt = now, Failures = Failures + 1, Error = $"the proxy failed to start: {reason}" };
 

@@ -9,10 +9,11 @@ public interface IEngineAttachments
     /// <summary>Ids of all endpoints that the engine has on these networks.</summary>
     Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct);
 
-    /// <summary>By endpoint: its DNS names, the container's name first. Only containers that have started.</summary>
+    /// <summary>The DNS names of each started container by endpoint ID. The container's name comes first.</summary>
     Task<Dictionary<string, ImmutableArray<string>>> NamesAsync(IReadOnlySet<string> endpoints, CancellationToken ct);
 
-    /// <summary>Starts containers whose restart failed without the network driver: the engine never retries.</summary>
+    /// <summary>Starts the containers that failed to restart while the network driver was unavailable. The engine
+    /// never retries them.</summary>
     /// <returns>whether all of them have started</returns>
     Task<bool> RestartFailedAsync(CancellationToken ct);
 }

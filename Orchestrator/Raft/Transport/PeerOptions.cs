@@ -4,7 +4,6 @@ namespace Orchestrator.Raft.Transport;
 
 public sealed record PeerOptions
 {
-    /// <summary>The queue capacity per peer.</summary>
     public int QueuedMessages { get; init; } = 1024;
 
     /// <summary>The maximum queued bytes per peer; one message always fits.</summary>

@@ -11,7 +11,8 @@ internal static class AutoscalerRows
     {
         var (service, target) = (workload.Service, workload.Name);
         var declared = service.Spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler);
-        // A manifest's name is unique only after "swarmnet apply". Stacks may share it, and use the service's name.
+        // The manifest's autoscaler name is unique only under "swarmnet apply". Several stacks may declare the same
+        // name, so they show the service's name instead.
         var name = (workload.Alias == target.Name ? declared : null) ?? target.Name;
         return new KubeRow(new(KubeKind.Autoscaler, name), service.Id, service.CreatedAt)
         {

@@ -25,8 +25,8 @@ internal static class PodRows
     public static JsonArray ToJson(IEnumerable<(string Name, string Image)> containers) =>
         new([.. containers.Select(item => new JsonObject { ["name"] = item.Name, ["image"] = item.Image })]);
 
-    /// <summary>A slot's current task is named <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet; its
-    /// others have their full names. Ended tasks are shown only if nothing replaces them.</summary>
+    /// <summary>A slot's current task is named <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet. Other
+    /// tasks are named <c>SERVICE.SLOT.ID</c>. An ended task is shown only if it has no replacement.</summary>
     /// <param name="tasks">the workload's tasks, including those that have ended</param>
     /// <param name="hosts">host names by node id</param>
     public static IEnumerable<KubeRow> Of(

@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Oidc;
 
-/// <summary>The values of <c>--group</c> and <c>--rule</c>.</summary>
 internal static class MappingSyntax
 {
     private const string Role = "role";

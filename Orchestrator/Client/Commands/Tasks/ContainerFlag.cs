@@ -3,7 +3,6 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Tasks;
 
-/// <summary><c>--container</c> of the commands that access a running task.</summary>
 internal static class ContainerFlag
 {
     public const string Name = "--container";

@@ -29,7 +29,6 @@ internal static class VictimSearch
         return greedyVictims;
     }
 
-    /// <summary>The first sufficient set of this size, in list order.</summary>
     private static List<Occupant>? FirstSufficientSet(IReadOnlyList<Occupant> occupants, int from, int count,
         NodeUsage usage, Func<NodeUsage, bool> fits, ref int tries)
     {

@@ -2,20 +2,21 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// For a replicated database with one volume per replica: the replica in which a backup's dump or restore command runs.
-/// A lineage is an ID of the data itself: it survives moves and restores, but changes when a volume is reset.
-/// </summary>
+/// <summary>The replica that runs a backup's dump or restore command, in a database with one volume per replica. A
+/// lineage identifies the data itself, like a PostgreSQL system identifier: it survives moves and restores, and changes
+/// when a volume is reset.</summary>
 [MessagePackObject]
 public sealed record BackupReplica
 {
-    /// <summary>Its volume, without the namespace. Until a restore starts: the user's choice, or empty.</summary>
+    /// <summary>The replica's volume name, without the namespace. Until a restore starts, this is the volume that the
+    /// user chose, or empty.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
     /// <summary>For a backup: the database's lineage, which is the same whichever replica is dumped.</summary>
     [Key(1)] public string Lineage { get; init; } = "";
 
-    /// <summary>The lineage of each replica's volume. Once none is left, the database gets a new lineage.</summary>
+    /// <summary>The lineages of the replicas' volumes. If a later backup finds none of them in a running replica, the
+    /// database gets a new lineage.</summary>
     [Key(2)] public ImmutableArray<string> Copies { get; init; } = [];
 
     /// <summary>The volume names of the replicas in which this backup has failed.</summary>

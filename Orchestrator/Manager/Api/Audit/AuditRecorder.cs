@@ -18,7 +18,7 @@ namespace Orchestrator.Manager.Api.Audit;
 /// <param name="hasSecretPaths">URLs contain the credential, as for deploy webhooks; a wrong one gets a 404</param>
 internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
 {
-    /// <summary>The browser's address, on the requests of a command of the web UI.</summary>
+    /// <summary>Carries the browser's address in the API requests that the web UI sends for a command.</summary>
     public const string FromHeader = "X-Swarmnet-From";
 
     private const int MaxText = 500;
@@ -28,7 +28,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     /// <summary>A power of two. Callers share buckets, which bounds the memory.</summary>
     private const int Buckets = 1024;
 
-    /// <summary>Rate limits by caller for failed requests, whose entries must not evict other entries.</summary>
+    /// <summary>Rate-limits each caller's failure entries, so that they cannot evict other entries.</summary>
     private readonly ConcurrentDictionary<int, TokenBucket> _failures = new();
 
     /// <summary>Trusts <see cref="FromHeader"/> only on the daemon's own Unix socket, and only with a token.</summary>
@@ -78,7 +78,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             return;
         }
         var entry = EntryOf(http, target, result, status);
-        foreach (var part in target.Parts) // the single writes of a request that commits several
+        foreach (var part in target.Parts) // a request that commits several writes also gets an entry for each
             log.Append(entry with
             {
                 Namespace = PermissionCatalog.IsNamespaced(part.Permission) ? part.Namespace : "",
@@ -92,15 +92,15 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     {
         var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
         var isAnonymous = caller == Caller.Anonymous;
-        // An anonymous path may be a secret URL that was sent to the wrong port.
-        var hidesPath = isAnonymous || hasSecretPaths;
-        var path = hidesPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
+        // An anonymous request's path may be a secret URL that was sent to the wrong port, so it is redacted.
+        var redactsPath = isAnonymous || hasSecretPaths;
+        var path = redactsPath ? (http.GetEndpoint() as RouteEndpoint)?.RoutePattern.RawText : http.Request.Path.Value;
         return new AuditEntry
         {
             Time = api.Time.GetUtcNow(), User = caller.Name, From = ClientOf(http),
             Namespace = !isAnonymous && IsInCallersNamespace(caller, permission) ? caller.Namespace : "",
             Action = permission?.ToString() ?? "",
-            Target = Sanitize(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
+            Target = Sanitize(target.Name ?? target.Changed ?? (redactsPath ? "" : RequestedName(http, target))),
             Request = Sanitize($"{http.Request.Method} {path}"),
             Result = result, Status = result == AuditEntry.Aborted ? 0 : status,
         };
@@ -151,13 +151,13 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         { Kind: "exec" or "port-forward" or "task-archive" } when HttpMethods.IsGet(http.Request.Method) =>
             result != AuditEntry.Ok, // without an upgrade, these routes only name the task
         { Verb: Verb.Read, Kind: var kind } => kind is "join-token" or "encryption-key" or "container-file",
-        // Polling a drain or the cluster's backups needs the permission of the change, but changes nothing.
+        // Polling a drain or the cluster's backups requires a write permission, but changes nothing.
         { Kind: "node" or "backup" } when HttpMethods.IsGet(http.Request.Method) => false,
         { Kind: "backup" } => !http.Request.Path.StartsWithSegments("/swarmnet/v1/cluster-backup/snapshots"),
         _ => true,
     };
 
-    /// <summary>The text comes from a client and is shown in terminals.</summary>
+    /// <summary>Limits client-supplied text to printable ASCII, because it is shown in terminals.</summary>
     private static string Sanitize(string text) =>
         text.Length <= MaxText && !text.AsSpan().ContainsAnyExceptInRange(' ', '~')
         ? text

@@ -3,7 +3,7 @@ using Orchestrator.Manager.Leader.Autoscaling;
 
 namespace Orchestrator.Manager.Api.Autoscaling;
 
-/// <summary>The cluster's Prometheus server. Managers call it, so setting it needs a cluster update.</summary>
+/// <summary>The cluster's Prometheus server. Managers connect to it, so only a cluster update can set it.</summary>
 internal static class PrometheusSettings
 {
     private const int MaxLength = 4096;
@@ -17,7 +17,7 @@ internal static class PrometheusSettings
         if (url is not null && !isSame && PrometheusUrl.Of(next) is null)
             throw ApiException.Bad($"label {PrometheusLabels.Url}: use an http or https URL without credentials or "
                 + "a query, such as http://prometheus.example.com:9090");
-        // Credentials belong to one server.
+        // Stored credentials are dropped when the URL changes, so that they are never sent to another server.
         var credentials = next.Labels.GetValueOrDefault(PrometheusLabels.Credentials)
             ?? (isSame ? current.PrometheusCredentials : "");
         if (credentials.Length > 0 && url is null)

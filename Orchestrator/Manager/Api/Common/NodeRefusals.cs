@@ -34,7 +34,6 @@ internal static class NodeRefusals
 
     private const string Suppress = "Use `--force` to suppress this message.";
 
-    /// <summary>For a manager that cannot serve yet, the error gives the reason.</summary>
     public static ApiException NotManager(LocalNodeStatus status) => status.Role switch
     {
         LocalNodeRole.Inactive => ApiException.Unavailable(NotInSwarm, ErrorCodes.NotInCluster),

@@ -8,13 +8,11 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>Finds the reasons why a service's domains do not work.</summary>
 internal static class DomainDiagnosis
 {
     private const string Check = RouteProblems.Check;
     private const int MaxFindings = 20;
 
-    /// <returns>nothing if no service has a domain</returns>
     public static async Task<IReadOnlyList<Finding>> RunAsync(
         ManagerContext manager, StateSnapshot state, IEnumerable<Service> services, CancellationToken ct)
     {

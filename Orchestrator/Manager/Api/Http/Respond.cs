@@ -52,7 +52,6 @@ internal static class Respond
         await http.Response.BodyWriter.FlushAsync(http.RequestAborted);
     }
 
-    /// <summary>Writes one JSON value and a newline.</summary>
     public static void Write<T>(PooledBuffer buffer, T value, JsonTypeInfo<T> type)
     {
         using (var json = new Utf8JsonWriter(buffer, WriterOptions))
@@ -71,7 +70,6 @@ internal static class Respond
     public static void Warn(HttpContext http, IEnumerable<string> warnings) =>
         http.Response.Headers[WarningHeader.Name] = WarningHeader.Encode(warnings);
 
-    /// <summary>Sends an empty 200 response, or the warnings as its body if there are any.</summary>
     public static Task WarningsAsync(HttpContext http, IReadOnlyList<string> warnings) => warnings.Count == 0
         ? EmptyAsync(http)
         : JsonAsync(

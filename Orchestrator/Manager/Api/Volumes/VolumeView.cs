@@ -8,7 +8,8 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Maps volumes to DTOs. Each stored <see cref="Volume"/> is a copy: the volume's data on one node.</summary>
+/// <summary>Maps volumes to DTOs. A named volume can have copies on several nodes, and each stored <see cref="Volume"/>
+/// is one copy. A copy is active unless it is stale (replaced by another) or being removed.</summary>
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
@@ -16,7 +17,7 @@ internal sealed class VolumeView(StateSnapshot state)
 
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);
 
-    /// <summary>The node reports that the copy was replaced, which the restored cluster state does not show.</summary>
+    /// <summary>The node reports the copy as stale, but the cluster state is from an earlier backup.</summary>
     public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
         .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
 
@@ -59,7 +60,7 @@ internal sealed class VolumeView(StateSnapshot state)
         UsedBy = NamesOf(_users.UsersOf(volume)),
         FailsOver = NamesOf(_users.UsersOf(volume).Where(
             task => task.PinnedNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
-        Operation = volume.Hold?.Reason, // such as a move, which locks the copy
+        Operation = volume.Hold?.Reason, // the operation that has locked the copy, such as a move
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
         Advice = volume.IsActive ? AdviceFor(volume) : null,
@@ -76,9 +77,9 @@ internal sealed class VolumeView(StateSnapshot state)
             return VolumeReference.To(volume).SupersededAdvice(volume.Hostname);
         if (IsMissing(volume))
             return VolumeAdvice.Lost(arguments);
-        var withoutNode = VolumeAdvice.NodeLost(volume.Hostname, arguments);
+        var nodeLostAdvice = VolumeAdvice.NodeLost(volume.Hostname, arguments);
         if (node is null)
-            return withoutNode;
-        return node.IsDown && !volume.Slots.IsEmpty ? $"bring the node back; or {withoutNode}" : null;
+            return nodeLostAdvice;
+        return node.IsDown && !volume.Slots.IsEmpty ? $"bring the node back; or {nodeLostAdvice}" : null;
     }
 }

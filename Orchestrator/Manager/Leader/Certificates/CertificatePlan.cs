@@ -3,44 +3,43 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>
-/// Compares the stored certificates (one row per host) with those that services need (the demands), like cert-manager.
-/// Lists the due work: row changes, signing by the internal CA, ACME orders (attempts) and renewal checks. Pure.
-/// </summary>
+/// <summary>Compares the stored certificate records (one per host) with the certificates that services request, like
+/// cert-manager. Lists the work that is due: record changes, signing by the internal CA, ACME orders and renewal
+/// checks. Pure.</summary>
 internal sealed class CertificatePlan
 {
-    /// <summary>Orders per namespace within the rate limit's window. Let's Encrypt allows an account 300.</summary>
+    /// <summary>The limit of ACME orders per namespace and window. Let's Encrypt allows 300 per account.</summary>
     public const int MaxAttempts = 100;
 
     public const int MaxAttemptsAtOtherCa = 1000;
 
-    /// <summary>Unused rows kept for each namespace, and for all removed namespaces together.</summary>
+    /// <summary>The limit of unused records per namespace. All removed namespaces share one such limit.</summary>
     public const int MaxUnused = 500;
 
-    /// <summary>A due renewal may make this many attempts per window even if its namespace is at the limit.</summary>
-    private const int ExemptRenewalAttempts = 5;
+    /// <summary>A due renewal may place this many orders per window even if its namespace is at the limit.</summary>
+    private const int ExemptRenewalOrders = 5;
 
-    /// <summary>No early retry follows this many orders in an hour: Let's Encrypt allows five failures.</summary>
-    private const int MaxAttemptsPerHour = 4;
+    /// <summary>After this many orders in an hour, there is no early retry: Let's Encrypt allows 5 failures.</summary>
+    private const int MaxOrdersPerHour = 4;
 
     private static readonly TimeSpan KeptAfterExpiry = TimeSpan.FromDays(7);
 
     private readonly DateTimeOffset _now;
     private readonly AcmeSettings _settings;
-    private readonly Dictionary<string, int> _attempts = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _recentOrderCounts = new(StringComparer.Ordinal);
     private readonly List<DomainCertificate> _orders = [];
 
     public CertificatePlan(
         StateSnapshot state, SortedDictionary<string, CertificateDemand> demands, DateTimeOffset now)
     {
         (_now, _settings) = (now, CertificateSources.SettingsOf(state));
-        var rows = state.All(StoredKinds.Certificates);
-        foreach (var row in rows.Values)
-            _attempts[row.Namespace] =
-                _attempts.GetValueOrDefault(row.Namespace) + CertificateRows.RecentAttempts(row, now).Count();
+        var records = state.All(StoredKinds.Certificates);
+        foreach (var record in records.Values)
+            _recentOrderCounts[record.Namespace] = _recentOrderCounts.GetValueOrDefault(record.Namespace)
+                + CertificateRows.RecentAttempts(record, now).Count();
         foreach (var (host, demand) in demands)
         {
-            var old = rows.GetValueOrDefault(host);
+            var old = records.GetValueOrDefault(host);
             var next = CertificateRows.Reconcile(
                 old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, demand, _settings, now);
             if (old is null)
@@ -50,154 +49,156 @@ internal sealed class CertificatePlan
             else
                 AddDueWork(old);
         }
-        var unusedRows = rows.Values.Where(row => !demands.ContainsKey(row.Host));
-        foreach (var unused in unusedRows.GroupBy(row => Exists(row.Namespace) ? row.Namespace : null))
+        var unusedRecords = records.Values.Where(record => !demands.ContainsKey(record.Host));
+        foreach (var unused in unusedRecords.GroupBy(record => Exists(record.Namespace) ? record.Namespace : null))
             ExpireUnused(unused, hasNamespace: unused.Key is not null);
 
         bool Exists(string ns) => ns.Length == 0 || state.All(StoredKinds.Namespaces).ContainsKey(ns);
     }
 
-    /// <summary>Independent of each other. A changed row gets its work in the next plan.</summary>
+    /// <summary>Can be committed independently. Other work for a changed record waits for the next plan.</summary>
     public List<Change> Changes { get; } = [];
 
-    /// <summary>Rows that need a certificate from the internal CA.</summary>
+    /// <summary>Records that need a certificate from the internal CA.</summary>
     public List<DomainCertificate> Signatures { get; } = [];
 
-    /// <summary>Renewals first, then the namespaces with the fewest recent attempts.</summary>
+    /// <summary>Renewals first, then the namespaces with the fewest recent orders.</summary>
     public IEnumerable<DomainCertificate> Orders =>
-        _orders.OrderByDescending(IsRenewal).ThenBy(row => _attempts[row.Namespace]);
+        _orders.OrderByDescending(IsRenewal).ThenBy(record => _recentOrderCounts[record.Namespace]);
 
-    /// <summary>Rows for which the CA's suggested renewal window (RFC 9773) must be fetched.</summary>
+    /// <summary>Records for which the CA's suggested renewal window (RFC 9773) must be fetched.</summary>
     public List<DomainCertificate> RenewalChecks { get; } = [];
 
-    /// <summary>Rows in backoff that may retry as soon as their domain reaches the gateway.</summary>
+    /// <summary>Records in backoff that may be retried as soon as requests to their domain reach the gateway.</summary>
     public List<DomainCertificate> Unreachable { get; } = [];
 
-    /// <summary>When the plan changes even without a state change; null for never.</summary>
+    /// <summary>When to plan again even if the state does not change; null for never.</summary>
     public DateTimeOffset? DueAt { get; private set; }
 
-    private void AddDueWork(DomainCertificate row)
+    private void AddDueWork(DomainCertificate record)
     {
-        if (row.Source == CertificateSource.Internal)
-            AddInternalWork(row);
-        else if (row.Source == CertificateSource.Acme
-            && CertificateSources.AcmeRefusal(_settings, row.Host, row.Namespace) is null)
-            AddAcmeWork(row);
+        if (record.Source == CertificateSource.Internal)
+            AddInternalWork(record);
+        else if (record.Source == CertificateSource.Acme
+            && CertificateSources.AcmeRefusal(_settings, record.Host, record.Namespace) is null)
+            AddAcmeWork(record);
     }
 
-    private void AddInternalWork(DomainCertificate row)
+    private void AddInternalWork(DomainCertificate record)
     {
-        if (!CertificateRows.NeedsCertificate(row, _now))
-            WakeAt(row.Current!.RenewAt);
-        else if (row.Failure?.RetryAt > _now)
-            WakeAt(row.Failure.RetryAt);
+        if (!CertificateRows.NeedsCertificate(record, _now))
+            WakeAt(record.Current!.RenewAt);
+        else if (record.Failure?.RetryAt > _now)
+            WakeAt(record.Failure.RetryAt);
         else
-            Signatures.Add(row);
+            Signatures.Add(record);
     }
 
-    private void AddAcmeWork(DomainCertificate row)
+    private void AddAcmeWork(DomainCertificate record)
     {
-        if (CertificateRows.NeedsOrder(row, _settings, _now))
+        if (CertificateRows.NeedsOrder(record, _settings, _now))
         {
-            if (CertificateSources.StagingRefusal(_settings, row, _now) is null)
-                AddOrder(row);
+            if (CertificateSources.StagingRefusal(_settings, record, _now) is null)
+                AddOrder(record);
             else
-                WakeAt(row.Current!.NotAfter);
+                WakeAt(record.Current!.NotAfter);
             return;
         }
-        WakeAt(row.Current!.RenewAt);
-        if (row.Current.Origin != _settings.DirectoryUrl)
+        WakeAt(record.Current!.RenewAt);
+        if (record.Current.Origin != _settings.DirectoryUrl)
             return; // only the issuing CA has renewal information
-        if (row.Current.RenewalCheckAt <= _now)
-            RenewalChecks.Add(row);
+        if (record.Current.RenewalCheckAt <= _now)
+            RenewalChecks.Add(record);
         else
-            WakeAt(row.Current.RenewalCheckAt);
+            WakeAt(record.Current.RenewalCheckAt);
     }
 
     /// <summary>An order waits during the backoff after a failure, and while its namespace is at the limit.</summary>
-    private void AddOrder(DomainCertificate row)
+    private void AddOrder(DomainCertificate record)
     {
-        if (row.Failure is { } failure && failure.RetryAt > _now && failure.SettingsVersion == _settings.Meta.Version)
+        if (record.Failure is { } failure && failure.RetryAt > _now
+            && failure.SettingsVersion == _settings.Meta.Version)
         {
-            WaitForRetry(row); // changed settings end the backoff
+            WaitForRetry(record); // changed settings end the backoff
             return;
         }
         var limit = AcmeSettings.IsLetsEncrypt(_settings.DirectoryUrl) ? MaxAttempts : MaxAttemptsAtOtherCa;
-        if (_attempts[row.Namespace] < limit || IsExemptFromLimit(row))
-            _orders.Add(row);
+        if (_recentOrderCounts[record.Namespace] < limit || IsExemptFromLimit(record))
+            _orders.Add(record);
         else
         {
             WakeAt(_now + TimeSpan.FromMinutes(1));
-            var next = CertificateRows.AtOrderLimit(row, limit, _now);
-            if (next != row)
+            var next = CertificateRows.AtOrderLimit(record, limit, _now);
+            if (next != record)
                 Update(next);
         }
     }
 
     /// <summary>If the domain did not reach the gateway, the order may be retried before its backoff ends.</summary>
-    private void WaitForRetry(DomainCertificate row)
+    private void WaitForRetry(DomainCertificate record)
     {
-        WakeAt(row.Failure!.RetryAt);
-        if (!row.Failure.IsUnreachable)
+        WakeAt(record.Failure!.RetryAt);
+        if (!record.Failure.IsUnreachable)
             return;
         DateTimeOffset? allowedAt =
-            row.Attempts.Length >= MaxAttemptsPerHour ? row.Attempts[^MaxAttemptsPerHour].AddHours(1) : null;
+            record.Attempts.Length >= MaxOrdersPerHour ? record.Attempts[^MaxOrdersPerHour].AddHours(1) : null;
         if (allowedAt > _now)
             WakeAt(allowedAt);
         else
-            Unreachable.Add(row);
+            Unreachable.Add(record);
     }
 
-    private bool IsExemptFromLimit(DomainCertificate row) => row.Order is not null // an open order is continued
-        || (IsRenewal(row) && CertificateRows.RecentAttempts(row, _now).Count() < ExemptRenewalAttempts);
+    private bool IsExemptFromLimit(DomainCertificate record) => record.Order is not null // an open order is continued
+        || (IsRenewal(record) && CertificateRows.RecentAttempts(record, _now).Count() < ExemptRenewalOrders);
 
-    private bool IsRenewal(DomainCertificate row) =>
-        row.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
+    private bool IsRenewal(DomainCertificate record) =>
+        record.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
 
-    private void ExpireUnused(IEnumerable<DomainCertificate> rows, bool hasNamespace)
+    private void ExpireUnused(IEnumerable<DomainCertificate> records, bool hasNamespace)
     {
         var kept = 0;
         // ACME certificates are the hardest to replace, so they are kept first.
-        foreach (var old in rows.OrderByDescending(row => row.Current?.Source == CertificateSource.Acme)
-            .ThenByDescending(row => row.Current?.NotAfter))
+        foreach (var old in records.OrderByDescending(record => record.Current?.Source == CertificateSource.Acme)
+            .ThenByDescending(record => record.Current?.NotAfter))
         {
             var next = CertificateRows.Unused(old);
             if (!hasNamespace && next.Spare is { } spare) // an ACME certificate that another source replaced
                 next = next with { Current = spare, Spare = null };
-            var end = hasNamespace ? KeepUntil(next, kept < MaxUnused) : KeepOrphanUntil(next, kept < MaxUnused);
-            if (end is null || end <= _now)
+            var keepUntil = hasNamespace ? KeepUntil(next, kept < MaxUnused) : KeepOrphanUntil(next, kept < MaxUnused);
+            if (keepUntil is null || keepUntil <= _now)
             {
                 Changes.Add(Change.Delete(old));
                 continue;
             }
             kept++;
-            WakeAt(end);
+            WakeAt(keepUntil);
             if (next != old)
                 Update(next);
         }
     }
 
-    /// <summary>Keeps an ACME certificate: a recreated namespace would hit the CA's limit for duplicates.</summary>
-    private static DateTimeOffset? KeepOrphanUntil(DomainCertificate row, bool isUnderLimit) =>
-        isUnderLimit && row.Current is { Source: CertificateSource.Acme } ordered ? ordered.NotAfter : null;
+    /// <summary>A removed namespace's ACME certificate is kept until it expires. Otherwise, recreating the namespace
+    /// could hit the CA's rate limit for duplicate certificates.</summary>
+    private static DateTimeOffset? KeepOrphanUntil(DomainCertificate record, bool isUnderLimit) =>
+        isUnderLimit && record.Current is { Source: CertificateSource.Acme } ordered ? ordered.NotAfter : null;
 
-    private static DateTimeOffset? KeepUntil(DomainCertificate row, bool isUnderLimit)
+    private static DateTimeOffset? KeepUntil(DomainCertificate record, bool isUnderLimit)
     {
-        var expiry = row.Current?.NotAfter;
+        var expiry = record.Current?.NotAfter;
         // A private CA may issue certificates that last until the year 9999.
         var keptUntil = expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry;
-        // A row with recent attempts stays, or removing services would reset the namespace's limit.
-        DateTimeOffset?[] ends =
+        // A record with recent orders is kept, or removing services would reset the namespace's rate limit.
+        DateTimeOffset?[] deadlines =
         [
-            row.Attempts.IsEmpty ? null : row.Attempts[^1] + CertificateRows.AttemptWindow,
+            record.Attempts.IsEmpty ? null : record.Attempts[^1] + CertificateRows.AttemptWindow,
             isUnderLimit ? keptUntil : null,
-            isUnderLimit ? row.Failure?.RetryAt : null,
+            isUnderLimit ? record.Failure?.RetryAt : null,
         ];
-        return ends.Max();
+        return deadlines.Max();
     }
 
-    private void Update(DomainCertificate row) =>
-        Changes.Add(Change.Update(row with { Meta = row.Meta.Touched(_now) }));
+    private void Update(DomainCertificate record) =>
+        Changes.Add(Change.Update(record with { Meta = record.Meta.Touched(_now) }));
 
     private void WakeAt(DateTimeOffset? time) => DueAt = DueAt is null || time < DueAt ? time : DueAt;
 }

@@ -7,10 +7,9 @@ using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Leader.Images;
 
-/// <summary>
-/// Runs on the leader. Copies images between nodes, and prunes unneeded images on nodes that are low on disk space. A
-/// pushed image was uploaded to nodes instead of a registry. A new leader derives the same work from the state.
-/// </summary>
+/// <summary>Runs on the leader. Copies images between nodes, and prunes unneeded images on nodes that are low on disk
+/// space. A "pushed" image is one that a client uploaded to the nodes instead of a registry. Jobs are not stored,
+/// because a new leader derives the same ones from the state.</summary>
 internal sealed partial class ImageLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
@@ -28,14 +27,14 @@ internal sealed partial class ImageLoop(
     private static readonly TableSet InputsWithPushedImages = new(Table.Nodes, Table.Revisions, Table.Tasks);
 
     private readonly NodeImages _nodes = new(streams, time);
-    private int _copies;
+    private int _copyCount;
 
     /// <summary>The leader's node, which reads the cluster backup.</summary>
     public NodeId Self { get; init; }
 
     public async Task RunAsync(CancellationToken ct)
     {
-        // A finished job is kept while it is still needed or backing off, so it is not repeated early or out of order.
+        // A finished job stays here while it is needed or in backoff, so that it is not repeated early or out of order.
         var jobs = new Dictionary<Job, Attempt>();
         try
         {
@@ -94,11 +93,12 @@ internal sealed partial class ImageLoop(
 
     private static HashSet<Job> JobsOf(StateSnapshot state)
     {
-        var awaited = ImageCatalog.AwaitedByTasks(state).ToList(); // pushed images
+        var awaited = ImageCatalog.AwaitedByTasks(state).ToList(); // pushed images that tasks wait for
         var failedPulls = state.Nodes.Values.Where(node => node.IsReady).SelectMany(node =>
             PeerImage.RequestedBy(node.Description).Select(pull => new Job(node.Id, pull.Image, pull.Service)));
+        // Pushed images that are left on only one node, or only in the cluster backup.
         var spares = ImageCatalog.NeededSpareCopies(state).Concat(ImageCatalog.NeededRestores(state)).Except(awaited)
-            .Select(need => new Job(need.Node, need.Image) { IsRedundant = true }); // pushed; at most one copy left
+            .Select(need => new Job(need.Node, need.Image) { IsRedundant = true });
         var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsGarbageCollection).Select(node => new Job(node.Id, ""));
         return [.. awaited.Select(need => new Job(need.Node, need.Image)), .. failedPulls, .. spares, .. prunes];
     }
@@ -165,12 +165,12 @@ internal sealed partial class ImageLoop(
         await CopyAsync(sources, target, import, reason, ct);
     }
 
-    /// <param name="reason">why there are no sources</param>
+    /// <param name="reason">the error to report if there are no sources</param>
     private async Task CopyAsync(
         List<(Node Node, string Image)> sources, NodeId target, ImageStreamRequest import, string reason,
         CancellationToken ct)
     {
-        var first = _copies++ & int.MaxValue; // rotates through the sources
+        var first = _copyCount++ & int.MaxValue; // rotates through the sources
         for (var attempt = 0; attempt < Math.Min(MaxSources, sources.Count); attempt++)
         {
             var source = sources[((first % sources.Count) + attempt) % sources.Count];
@@ -224,8 +224,8 @@ internal sealed partial class ImageLoop(
         public long EndedAt { get; set; }
     }
 
-    /// <param name="Image">to copy to the node; empty to prune the node's images</param>
-    /// <param name="Service">set if its image cannot be pulled, and must come from another node that ran it</param>
+    /// <param name="Image">the image to copy to the node; empty to prune the node's images</param>
+    /// <param name="Service">set if this service's image failed to pull, and must come from a node that ran it</param>
     private sealed record Job(NodeId Node, string Image, ServiceId? Service = null)
     {
         public bool IsCopy => Image.Length > 0;

@@ -17,16 +17,17 @@ internal sealed record GatewayRoutes
     /// <summary>Null while no service has a domain.</summary>
     public ProxySettings? Settings { get; private init; }
 
-    /// <summary>By host. If services share a host, the first by id that has a certificate supplies it.</summary>
+    /// <summary>By host. If services share a host, the one with the lowest ID that has a certificate wins.</summary>
     public SortedMap<ServedCertificate> Certificates { get; private init; } = SortedMap<ServedCertificate>.Empty;
 
     /// <summary>The nodes that receive no routes and no certificates.</summary>
     public ImmutableHashSet<NodeId> Excluded { get; private init; } = [];
 
-    /// <summary>Index of the services that use an input (a host or secret): <c>"host a.test ID"</c> to ID.</summary>
+    /// <summary>A reverse index from an input of the routes, such as a host or a secret, to the services that use it.
+    /// For example, the key <c>"host a.test SERVICE_ID"</c> has the value <c>SERVICE_ID</c>.</summary>
     private SortedMap<string> ServicesByInput { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>Its key prefixes in <see cref="ServicesByInput"/>: any domain, each host, each secret.</summary>
+    /// <summary>The service's index key prefixes: one for having any domain, and one per host and secret.</summary>
     public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [

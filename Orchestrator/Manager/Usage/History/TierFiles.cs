@@ -3,7 +3,8 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>The segment files of one tier (resolution) of the usage history. One writer, many readers.</summary>
+/// <summary>The segment files that store the usage history at one resolution. Each file holds the samples of a fixed
+/// time span. Times are Unix seconds. Safe for one writer and many readers.</summary>
 internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -19,7 +20,7 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
             ? segment
             : null;
 
-    /// <summary>The starts of the segments on disk.</summary>
+    /// <summary>The start times of the segments on disk.</summary>
     public IEnumerable<long> List()
     {
         if (!Directory.Exists(directory))
@@ -44,7 +45,7 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
         return segment;
     }
 
-    /// <summary>Deletes the segments farthest outside the retention, down to the tier's maximum count.</summary>
+    /// <summary>Deletes the segments farthest from the middle of the retention period, down to the limit.</summary>
     /// <remarks>Expiry by age would delete everything when the clock jumps ahead.</remarks>
     public void Trim(long now)
     {

@@ -1,9 +1,8 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// DNS answers for a task that looks up its own service, to bind or dial it before it is ready, as under Compose. The
-/// name resolves to the task itself if it is the only replica, and to the starting replicas while none is ready. Pure.
-/// </summary>
+/// <summary>DNS answers for a task that looks up its own service. As under Compose, a task can bind to or dial that
+/// name before it is ready. If the task is the only replica, the name resolves to the task itself. Otherwise, it
+/// resolves to the starting replicas until one is ready. Pure.</summary>
 internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, RoutedNetwork> networks)
 {
     /// <summary>Keeps the table small while a large service starts.</summary>
@@ -11,7 +10,7 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <returns>null if the names resolve for the task as for other clients</returns>
+    /// <returns>null if the task gets the same DNS answers as any other client</returns>
     public DnsOwnService? Of(ServiceId? id, NetworkAddress[] own)
     {
         if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service)

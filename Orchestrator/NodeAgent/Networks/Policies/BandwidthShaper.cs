@@ -5,17 +5,15 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>
-/// Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket (see
-/// <see cref="ShapingDevices"/>), to which the task's interfaces redirect their packets. <see cref="Connector"/>
-/// redirects new interfaces, and this class the existing ones. Used by one caller at a time.
-/// </summary>
+/// <summary>Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket
+/// (see <see cref="ShapingDevices"/>), and the task's interfaces redirect their packets to it. This class redirects
+/// existing interfaces; <see cref="Connector"/> redirects new ones. Not thread-safe.</summary>
 /// <param name="router">path of the node's network namespace for overlay traffic</param>
 internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
-    /// <summary>Tries each kernel feature in a namespace that ends with the command.</summary>
+    /// <summary>Prints the first missing kernel module. Runs in a temporary network namespace.</summary>
     private static readonly ImmutableArray<string> KernelFeatureCheck =
     [
         "unshare", "--net", "--", "sh", "-c", """
@@ -29,10 +27,10 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
             """,
     ];
 
-    /// <summary>The last <c>tc</c> command for each device's bucket; null if the kernel's state is unknown.</summary>
+    /// <summary>By device, the <c>tc</c> command that set its token bucket; null if the state is unknown.</summary>
     private Dictionary<string, string>? _buckets;
 
-    /// <summary>Some devices stay because an ended task's interface still redirects to them.</summary>
+    /// <summary>Some obsolete devices remain, because an exited task's interface still redirects to them.</summary>
     private bool _hasLeftovers;
     private bool _isSupported;
 
@@ -52,10 +50,10 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         if (desired.Count > 0)
             await RequireSupportAsync(ct);
 
-        var devicesOf = DevicesByAddress(tasks, local);
+        var devicesByAddress = DevicesByAddress(tasks, local);
         var links = await ListAsync(ct);
-        var (leftovers, deleted) = SplitByUse(
-            links.Devices.Except(desired.Keys), links.Interfaces.Values.Except(devicesOf.Keys));
+        var obsoleteDevices = links.Devices.Except(desired.Keys);
+        var (leftovers, unused) = SplitByUse(obsoleteDevices, links.Interfaces.Values.Except(devicesByAddress.Keys));
 
         await RunAsync(Ip, desired.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
         await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(bucket => bucket.Value), ct);
@@ -63,12 +61,12 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
 
         // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
         // afterwards, because the network helper process may have connected another interface in between.
-        var changed = desired.Keys.Except(applied.Keys).Concat(deleted).Select(ShapingDevices.OfDevice).ToHashSet();
-        await RedirectAsync(changed, devicesOf, desired, ct);
-        if (deleted.Any())
+        var changed = desired.Keys.Except(applied.Keys).Concat(unused).Select(ShapingDevices.OfDevice).ToHashSet();
+        await RedirectAsync(changed, devicesByAddress, desired, ct);
+        if (unused.Any())
         {
-            await RunAsync(Ip, deleted.Select(device => $"link del {device}\n"), ct);
-            await RedirectAsync(changed, devicesOf, desired, ct);
+            await RunAsync(Ip, unused.Select(device => $"link del {device}\n"), ct);
+            await RedirectAsync(changed, devicesByAddress, desired, ct);
         }
         (_buckets, _hasLeftovers) = (desired, leftovers.Any());
     }
@@ -82,13 +80,13 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     }
 
     private async Task RedirectAsync(
-        HashSet<ShapingDevices> changed, Dictionary<IPAddress, ShapingDevices> devicesOf,
+        HashSet<ShapingDevices> changed, Dictionary<IPAddress, ShapingDevices> devicesByAddress,
         Dictionary<string, string> buckets, CancellationToken ct)
     {
         if (changed.Count == 0)
             return;
         foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
-            if (devicesOf.TryGetValue(address, out var devices) && changed.Contains(devices))
+            if (devicesByAddress.TryGetValue(address, out var devices) && changed.Contains(devices))
                 await RedirectOneAsync(link, devices.Redirect(link, buckets.ContainsKey), ct);
     }
 
@@ -124,7 +122,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         }
         catch (NetworkException)
         {
-            // The interface disappears with its task's namespace.
+            // The failure is ignored if the interface is gone, which happens when its task's namespace is deleted.
             if ((await ListAsync(ct)).Interfaces.ContainsKey(link))
                 throw;
         }
@@ -145,7 +143,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
             await programs.RunAsync(router, command, input, ct);
     }
 
-    /// <returns>the shaping devices, and the address of each interface to a task</returns>
+    /// <returns>the router's <c>ifb</c> devices, and by interface name, the address of the connected task</returns>
     private async Task<(List<string> Devices, Dictionary<string, IPAddress> Interfaces)> ListAsync(CancellationToken ct)
     {
         using var links = JsonDocument.Parse(await programs.RunAsync(router, ["ip", "-j", "link", "show"], "", ct));
@@ -156,8 +154,8 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
             if (name is ['b', 'i' or 'o', ..]) // ShapingDevices.In or Out
                 devices.Add(name);
             else if (link.TryGetProperty("ifalias", out var alias)
-                && Attachment.Parse(alias.GetString()!) is { } joined)
-                interfaces[name] = joined.Address;
+                && Attachment.Parse(alias.GetString()!) is { } attachment)
+                interfaces[name] = attachment.Address;
         }
         return (devices, interfaces);
     }

@@ -6,14 +6,13 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The nftables chain for one virtual IP of a service name, like kube-proxy's for a ClusterIP. Per port, connections go
-/// to the service mesh proxy in proportion to the tasks in the mesh, and the rest by DNAT to the other tasks. A
-/// connection that no rule translates is refused, as for a service without tasks. Pure.
+/// <summary>Builds the nftables chain for one virtual IP of a service name, as kube-proxy does for a ClusterIP. On each
+/// port, the service mesh proxy gets the share of connections that belongs to the tasks in the mesh. DNAT sends the
+/// rest to the other tasks. A connection that matches no rule is refused, as for a service with no tasks. Pure.
 /// </summary>
 internal static class NameChain
 {
-    /// <param name="node">see <see cref="Balancing.RoundRobin"/></param>
+    /// <param name="node">selects the first round-robin target, so that nodes start with different tasks</param>
     internal static string Of(
         RoutedName name, IPAddress address, NameBackends backends, MeshRedirect mesh, string node)
     {
@@ -26,7 +25,8 @@ internal static class NameChain
         {
             var unmeshed = Array.FindAll(tasks, task => !meshServicesByPort[port].Contains(task.Service.Id));
             var meshedCount = tasks.Length - unmeshed.Length;
-            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0); // even if none
+            // The proxy also gets the connections while the name has no tasks at all.
+            var usesProxy = meshServicesByPort.Contains(port) && (meshedCount > 0 || tasks.Length == 0);
             if (usesProxy)
                 rules.Append(MatchFraction(port, meshedCount))
                     .Append(ProxyRules.MeshRules(port.Port, ip, mesh.HasSocketMatch));
@@ -49,11 +49,11 @@ internal static class NameChain
 
         string AddressOf(NameBackend task) => ip == "ip" ? task.Address.Address : task.Address.Address6;
 
-        string BalancingExpression(NameBackend[] among, string suffix) => name.Spec.BySource
-            ? Balancing.BySource([.. among.Select(AddressOf)], ip, suffix)
-            : Balancing.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
+        string BalancingExpression(NameBackend[] targets, string suffix) => name.Spec.BySource
+            ? Balancing.BySource([.. targets.Select(AddressOf)], ip, suffix)
+            : Balancing.RoundRobin([.. targets.Select(task => AddressOf(task) + suffix)], node);
 
-        // Matches part/total of the connections. The port comes first, so that only its own advance the counter.
+        // Matches part/tasks.Length of the connections. The port is tested first, so other ports advance no counter.
         string MatchFraction(MappedPort port, int part) => part == tasks.Length ? ""
             : $"meta nfproto {family} tcp dport {port.Port} "
                 + Balancing.Share(part, tasks.Length, name.Spec.BySource, ip);

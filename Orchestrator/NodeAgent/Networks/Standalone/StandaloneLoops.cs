@@ -29,7 +29,6 @@ internal sealed class StandaloneLoops
 
     public void EngineRecovered() => _repair.EngineRecovered();
 
-    /// <returns>the loops, which run until cancelled</returns>
     public Task[] Start(CancellationToken ct) => _agent.Runtime.Attachments is { } engine
         ? [_attacher.RunAsync(ct), _server.RunAsync(ct), _names.RunAsync(engine, ct), _repair.RunAsync(engine, ct)]
         : [];

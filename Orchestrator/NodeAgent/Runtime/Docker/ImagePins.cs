@@ -42,7 +42,6 @@ internal sealed class ImagePins(EngineClient client)
     public async Task<bool> IsPinnedAsync(string image, CancellationToken ct) =>
         await client.FindContainerAsync(NameOf(image), ct) is not null;
 
-    /// <summary>Runs the removal of an image without its pin.</summary>
     public async Task WithoutPinAsync(string image, Func<Task> remove, CancellationToken ct)
     {
         using var pinLock = await _lock.EnterAsync(Purpose, ct);

@@ -62,7 +62,6 @@ internal static class ProcFiles
                 yield return entry;
     }
 
-    /// <summary>All descendants of a process, excluding the process itself.</summary>
     internal static List<ProcEntry> Descendants(int pid)
     {
         var children = All().ToLookup(entry => entry.Parent);

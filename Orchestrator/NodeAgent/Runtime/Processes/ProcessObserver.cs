@@ -1,9 +1,8 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Reads task state from the task directories: the plan (the resolved spec), and the run and exit records of the
-/// task's supervisor process (the shim). There is no other state, so a restart loses none.
-/// </summary>
+/// <summary>Reads task state from the task directories. Each holds the resolved spec (<see cref="ProcessPlan"/>) and
+/// the run and exit records that the shim, the task's supervisor process, writes. There is no other state, so a daemon
+/// restart loses nothing.</summary>
 internal sealed class ProcessObserver(ProcessRuntimeOptions options)
 {
     private readonly long _daemonStart = ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0;
@@ -59,8 +58,8 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         return seen with
         {
             State = ContainerState.Exited, Pid = 0, Error = $"the exit code was lost: {reason}",
-            // The task, its supervisor and the daemon that started them are gone. A supervisor that dies under its
-            // own daemon counts as the task's failure, because a task can kill it at every start.
+            // It is a host event if the daemon that started the shim is gone too. Otherwise it counts as a task
+            // failure, because a task could kill its shim at every start.
             Interruption = isRebooted || run.ShimStart < _daemonStart ? TaskErrorKind.HostEvent : null,
         };
     }

@@ -126,8 +126,7 @@ public static class Shim
 
     private static int Fail(TaskDirectory directory, ProcessPlan plan, Win32Exception error, TimeProvider time)
     {
-        var code = error.NativeErrorCode == NoSuchFile ? NotFound : NotExecutable;
-        new ExitRecord(code)
+        new ExitRecord(error.NativeErrorCode == NoSuchFile ? NotFound : NotExecutable)
         {
             Error = $"cannot start {plan.Argv[0]}: {error.Message}",
             FinishedAt = time.GetUtcNow(),

@@ -3,7 +3,8 @@ using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>The target's end of a volume move. Like rsync, lists its files, then applies passes. Synchronous.</summary>
+/// <summary>The receiving side of a volume move. Like rsync, it sends an index of its files and then applies the
+/// sender's changes, in one or more passes. All calls block.</summary>
 internal sealed class VolumeReceiver(
     TransferHost host, VolumeTransferStreamRequest request, TransferChannel channel, CancellationToken ct)
 {
@@ -23,7 +24,7 @@ internal sealed class VolumeReceiver(
         if (channel.Receive() is not { Kind: VolumeFrameKind.Start } start)
             throw new InvalidDataException("the transfer did not begin with its start command");
         _directories = channel.Wait(host.PrepareAsync(request, ct));
-        // Opened once, so that this attempt cannot write to a later volume of the same name.
+        // The directories are opened only once, so that this attempt cannot write to a later volume of the same name.
         var (roots, readable) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
         try
         {
@@ -68,7 +69,7 @@ internal sealed class VolumeReceiver(
         RequireSpace(0, 0);
     }
 
-    /// <summary>A move must not fill the disk under the node's other tasks.</summary>
+    /// <summary>Keeps a reserve free, so that a move cannot fill the disk that the node's other tasks use.</summary>
     private void RequireSpace(long bytes, long files)
     {
         if (DiskSpace.Of(_directories[0]) is not { } disk)

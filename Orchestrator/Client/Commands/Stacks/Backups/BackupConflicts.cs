@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
-/// <summary>Reports the backups that a deployment would end, override or make unreadable.</summary>
+/// <summary>Warns if a deployment would remove or override a backup policy, or make backups unreadable.</summary>
 internal static class BackupConflicts
 {
     /// <exception cref="CliException">the deployment must not be sent</exception>
@@ -19,7 +19,8 @@ internal static class BackupConflicts
         var stored = state.Backups ?? [];
         var rotated = steps.Secrets.Where(file => file.Kind == FileStepKind.Replace).Select(file => file.Name)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        // A restic repository needs its old password: an error for a stack's policy with backups, else a warning.
+        // A restic repository still needs its old password after the secret is rotated. That is an error if a stack
+        // declares the policy and it already has backups. Otherwise it is a warning.
         var atRisk = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
         if (atRisk.Find(item => item.Stack is not null && item.Status!.Any(status => status.LastBackup is not null))
             is { } declared)

@@ -14,7 +14,6 @@ namespace Orchestrator.Manager.Api.Plugins.Reviews;
 /// <param name="OldSpec">null for a new object</param>
 internal sealed record SpecReview(string Kind, string Namespace, string Name, JsonNode Spec, JsonNode? OldSpec)
 {
-    /// <summary>One review for each service in the transaction whose new spec needs one.</summary>
     public static IEnumerable<SpecReview> Of(StateSnapshot state, IEnumerable<Change> changes) => changes
         .Select(change => change.Value).OfType<Service>()
         .Select(service => OfService(state, state.Service(service.Id)?.Spec, service.Spec)).OfType<SpecReview>();

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Checks init containers and sidecars. Errors name the container.</summary>
 internal static class PodValidator
 {
     private const string Field = "TaskTemplate.Pod.Containers";

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <param name="Affinity">equal values prefer the same task; null for none</param>
 internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backend>? Tried, ulong? Affinity, long Now)
 {
-    /// <summary>A sticky session accepts a task that is ejected for errors, which may be another client's.</summary>
+    /// <summary>A sticky session keeps a task that was ejected for errors: others may have caused them.</summary>
     public bool HasSession { get; init; }
 }
 
@@ -28,7 +28,7 @@ internal sealed class BackendPool
     private readonly int _canaryPercent;
     private readonly Dictionary<ulong, Backend> _byHash = [];
 
-    /// <summary>Races between threads only add randomness.</summary>
+    /// <summary>The random generator's state. It needs no lock, because races only add randomness.</summary>
     private ulong _random;
 
     /// <param name="backends">one for each of the service's tasks, in their order</param>
@@ -66,7 +66,7 @@ internal sealed class BackendPool
     public bool HasSpare(Backend next, BackendQuery query) => Array.Exists(
         _all, other => other != next && !other.Breaker.IsEjected && IsEligible(other, query, evenEjected: false));
 
-    /// <param name="evenEjected">an ejected task is better than none</param>
+    /// <param name="evenEjected">whether to fall back to an ejected task if no other is eligible</param>
     public Backend? Choose(in BackendQuery query, bool evenEjected)
     {
         // A retry prefers the stable revision, so that it does not depend on the canary.
@@ -119,7 +119,7 @@ internal sealed class BackendPool
         return second?.Active < first?.Active ? second : first;
     }
 
-    /// <summary>Rendezvous hashing: a change of tasks moves only the clients of those tasks.</summary>
+    /// <summary>Rendezvous hashing: adding or removing a task remaps only the clients of that task.</summary>
     private static Backend? ByAffinity(Backend[] group, ulong affinity, in BackendQuery query, bool evenEjected)
     {
         Backend? best = null;

@@ -1,14 +1,15 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>Limits held requests, which wait for a ready task, and reports which services need one (demand).</summary>
+/// <summary>Limits the requests that are queued until a service has a ready task. Also reports the demand: the list of
+/// services that need a task, for scaling up from zero.</summary>
 internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
 {
-    /// <summary>Demand is repeated, because a report is not acknowledged and may be lost in a failover.</summary>
+    /// <summary>How often demand is resent: a report is not acknowledged, and may be lost in a failover.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Signal _changed = new(time);
-    private readonly Dictionary<ServiceId, (int Count, long Bytes)> _held = [];
+    private readonly Dictionary<ServiceId, (int Count, long Bytes)> _queued = [];
     private readonly HashSet<ServiceId> _announced = [];
     private long _bytes;
     private volatile int _count;
@@ -19,18 +20,18 @@ internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
     /// <param name="bytes">the part of the request's body that may be buffered</param>
     public bool TryAdd(ServiceId service, HoldPolicy policy, long bytes)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            var own = _held.GetValueOrDefault(service);
-            var fits = own.Count < policy.MaxRequests && _count < limits.HeldRequests
-                && own.Bytes + bytes <= limits.HeldBodyBytes / 2 && _bytes + bytes <= limits.HeldBodyBytes;
+            var usage = _queued.GetValueOrDefault(service);
+            var fits = usage.Count < policy.MaxRequests && _count < limits.HeldRequests
+                && usage.Bytes + bytes <= limits.HeldBodyBytes / 2 && _bytes + bytes <= limits.HeldBodyBytes;
 
-            // Even if the request is refused: other services' requests must not keep this service scaled to zero.
-            if (own.Count == 0)
+            // Demand is reported even for a rejected request, or other services could keep this one scaled to zero.
+            if (usage.Count == 0)
                 Announce(service);
             if (!fits)
                 return false;
-            _held[service] = (own.Count + 1, own.Bytes + bytes);
+            _queued[service] = (usage.Count + 1, usage.Bytes + bytes);
             (_count, _bytes) = (_count + 1, _bytes + bytes);
             return true;
         }
@@ -38,35 +39,34 @@ internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
 
     public void Remove(ServiceId service, long bytes)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            var own = _held[service];
-            if (own.Count == 1)
-                _held.Remove(service);
+            var usage = _queued[service];
+            if (usage.Count == 1)
+                _queued.Remove(service);
             else
-                _held[service] = (own.Count - 1, own.Bytes - bytes);
+                _queued[service] = (usage.Count - 1, usage.Bytes - bytes);
             (_count, _bytes) = (_count - 1, _bytes - bytes);
         }
     }
 
-    /// <summary>Adds the service to the next demand.</summary>
     public void Announce(ServiceId service)
     {
-        lock (_gate)
+        lock (_lock)
             _announced.Add(service);
         _changed.Set();
     }
 
-    /// <summary>Completes after an announcement, and periodically while requests are held. Single consumer.</summary>
-    /// <returns>the services that were announced since the last call or have held requests; never empty</returns>
+    /// <summary>Completes after <see cref="Announce"/>, and periodically while requests wait. One consumer.</summary>
+    /// <returns>the services that were announced since the last call or have queued requests; never empty</returns>
     public async Task<ImmutableArray<ServiceId>> NextDemandAsync(CancellationToken ct)
     {
         while (true)
         {
             await (_count > 0 ? _changed.WaitAsync(RepeatPeriod, ct) : _changed.WaitAsync(ct));
-            lock (_gate)
+            lock (_lock)
             {
-                ImmutableArray<ServiceId> services = [.. _announced.Union(_held.Keys)];
+                ImmutableArray<ServiceId> services = [.. _announced.Union(_queued.Keys)];
                 _announced.Clear();
                 if (!services.IsEmpty)
                     return services;
