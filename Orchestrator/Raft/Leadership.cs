@@ -17,7 +17,6 @@ public sealed class Leadership : IDisposable
     /// <summary>Commands proposed for this term have no effect in any other (fencing).</summary>
     public ulong Term { get; }
 
-    /// <summary>Cancelled as soon as the leadership is lost.</summary>
     public CancellationToken Lost { get; }
 
     /// <summary>For logging; final once <see cref="Lost"/> is cancelled.</summary>

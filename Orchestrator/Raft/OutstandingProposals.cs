@@ -23,7 +23,6 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     /// <summary>The lowest outstanding sequence, or the next one if none is outstanding.</summary>
     private ulong Lowest { get; set; } = 1;
 
-    /// <summary>Assigns a sequence number and sends the proposal, or parks it until there is a leader.</summary>
     public void Add(Proposal proposal, RaftCore core, long now)
     {
         proposal.Sequence = _next++;

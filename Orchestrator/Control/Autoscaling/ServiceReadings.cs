@@ -11,7 +11,8 @@ public sealed record QueryResult(double Value, string Problem = "")
     public static QueryResult Failed(string problem) => new(double.NaN, problem);
 }
 
-/// <summary>Reads metrics by slot: a slot's second task (update, move or canary) adds load, but no replica.</summary>
+/// <summary>Reads the autoscaler's metrics per replica slot. During an update, a move or a canary, a slot can have two
+/// tasks. Both contribute to the load, but they count as one replica.</summary>
 public static class ServiceReadings
 {
     /// <summary>Kubernetes' CPU initialization period: an unready task's CPU use is ignored for this long.</summary>
@@ -24,7 +25,7 @@ public static class ServiceReadings
             .Where(task => task is { Desired: TaskState.Running, Status.State: TaskState.Running })
             .ToLookup(task => task.Slot);
         var ready = slots.Count(slot => slot.Any(task => task.Status.IsServing));
-        // Tasks that crash use little, although the load may be the cause.
+        // Crashing tasks report low usage, even if overload causes the crashes.
         var isCrashing = state.TasksOf(service.Id).Values.Any(task =>
             task is { Desired: <= TaskState.Running, Status.State: < TaskState.Running, Restart.Failures: > 0 });
         return [.. (AutoscaleOptions.Of(service.Spec)?.Targets ?? []).Select(Read)];
@@ -84,7 +85,7 @@ public static class ServiceReadings
             || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Value.Window < since);
     }
 
-    /// <summary>A percentage refers to the task's own reservation, which old tasks keep in a paused update.</summary>
+    /// <summary>Percentages refer to the task's own reservation: in a paused update, old tasks keep theirs.</summary>
     private static double InUnitOf(
         MetricTarget target, StateSnapshot state, Service service, ServiceTask task, double amount)
     {

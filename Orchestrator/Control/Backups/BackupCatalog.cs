@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Queries the backup policies, their volumes and their runs (backups and restores). A copy is a volume's data on one
-/// node. A slot template, such as <c>data-{{.Task.Slot}}</c>, names the volumes of all replicas of a service. Pure.
+/// Queries the backup policies, their volumes and their runs. A run is one backup or restore. A copy is a volume's
+/// data on one node. A slot template, such as <c>data-{{.Task.Slot}}</c>, names the volumes of all replicas. Pure.
 /// </summary>
 public sealed class BackupCatalog(StateSnapshot state)
 {
@@ -22,7 +22,7 @@ public sealed class BackupCatalog(StateSnapshot state)
     public static JobSchedule? ScheduleOf(BackupPolicy policy) =>
         JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out _) ? schedule : null;
 
-    /// <summary>The changes that remove a policy and end its backups. A restore continues.</summary>
+    /// <summary>The changes that remove a policy and cancel its running backups. A running restore continues.</summary>
     public IEnumerable<Change> Remove(BackupPolicy policy) => Runs.SelectMany(runs => runs)
         .Where(run => PolicyOf(run.Namespace, run.Volume)?.Key == policy.Key && (run.IsFinished || !run.IsRestore))
         .Select(run => run.IsFinished
@@ -43,23 +43,22 @@ public sealed class BackupCatalog(StateSnapshot state)
             .Where(copy => copy.IsActive),
     ];
 
-    /// <summary>The policy with exactly this name, or else one whose template matches it.</summary>
     public BackupPolicy? PolicyOf(string ns, string volume) =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(ns, volume))
         ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(row => row.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 
-    /// <summary>The existing active copies whose names match a plain name or a slot template.</summary>
     public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string ns, string pattern) => state.Volumes
         .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
         .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == ns
             && SlotTemplates.Matches(pattern, copy.DisplayName));
 
-    /// <summary>The name of its runs and snapshots: the volume's, or the template if one replica is dumped.</summary>
+    /// <summary>The name under which a volume's runs and snapshots are stored. It is the volume's name, or the slot
+    /// template if the policy dumps only one replica.</summary>
     public string BackupNameOf(string ns, string volume) =>
         PolicyOf(ns, volume) is { Settings.DumpsOneReplica: true } policy ? policy.Volume : volume;
 
-    /// <summary>Its existing volumes, as in <see cref="BackupNameOf"/>; one empty name for the cluster state.</summary>
+    /// <summary>The <see cref="BackupNameOf"/> of each existing volume; one empty name for the cluster state.</summary>
     public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster
         ? [""]
         : CopiesMatching(state, policy.Namespace, policy.Volume)
@@ -75,7 +74,8 @@ public sealed class BackupCatalog(StateSnapshot state)
         var lastSuccessIndex = Array.FindLastIndex(runs, run => run.Phase == BackupPhase.Succeeded);
         var lastSuccess = lastSuccessIndex < 0 ? null : runs[lastSuccessIndex];
         var failures = runs[(lastSuccessIndex + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
-        // The schedule counts from the last success (else the volume's creation), or from its own change if later.
+        // A backup is due relative to the last success or, without one, the volume's creation. A later change of the
+        // schedule restarts that interval.
         IEnumerable<DateTimeOffset> starts = lastSuccess is not null ? [lastSuccess.PhaseStartedAt]
             : ActiveCopies(state, policy.Namespace, volume).Select(copy => copy.Meta.CreatedAt);
         var since = starts.Append(policy.ScheduleSetAt).Max();

@@ -1,8 +1,8 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Identifies the cluster that took a restic snapshot, by the ID in its tags. Restoring a cluster from a backup (a
-/// fork) creates a new ID, so a cluster has a lineage: the IDs of its ancestors, then its own. Pure.
+/// Identifies the cluster that took a restic snapshot, by the ID in its tags. Restoring a cluster from a backup forks
+/// it and gives it a new ID. A cluster's lineage is the IDs of its ancestors, followed by its own. Pure.
 /// </summary>
 public sealed class BackupOwners(Cluster cluster)
 {
@@ -19,11 +19,11 @@ public sealed class BackupOwners(Cluster cluster)
     /// <returns>the position in the lineage, from 1 for the oldest ancestor; 0 for any other cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;
 
-    /// <summary>A restored cluster outside the lineage took it. That may have been a recovery or only a test.</summary>
+    /// <summary>The snapshot is from a fork outside this lineage, which may be a real recovery or a test.</summary>
     public bool IsOfUnrelatedFork(ResticSnapshot snapshot) => RankOf(snapshot) == 0
         && SnapshotNames.OwnerOf(snapshot)?.StartsWith(ForkPrefix, StringComparison.Ordinal) == true;
 
-    /// <summary>An ancestor took the snapshot after the fork, so two clusters continue the same data.</summary>
+    /// <summary>An ancestor took the snapshot after the fork, so the data of the two clusters has diverged.</summary>
     public bool HasDiverged(ResticSnapshot snapshot)
     {
         var rank = RankOf(snapshot);

@@ -5,16 +5,16 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Decides when a restore may load (import) a dump into a database. The database starts on a new copy of its volume (a
-/// Docker volume on one node), in a task that is isolated: it gets no traffic until the import has ended. Pure.
+/// Decides when a restore may import a dump into a database. The restore creates a new copy of the database's volume
+/// on one node. The database starts on that copy in an isolated task, which gets no traffic during the import. Pure.
 /// </summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
-    /// <summary>For pulling the image and initializing the database.</summary>
+    /// <summary>The time allowed for pulling the image and initializing the database.</summary>
     public static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>The wait after the task is ready. Ready normally means listening (<see cref="Assignment.MustListen"/>),
-    /// so the delays are for images without ports, and for nodes of version 0.4 and earlier.</summary>
+    /// <summary>The delay between the task's readiness and the import. A ready task normally listens already, see
+    /// <see cref="Assignment.MustListen"/>. The delays cover images without ports, and nodes before 0.5.</summary>
     private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromSeconds(30);
@@ -24,7 +24,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     {
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.IsServing) is { } ready)
         {
-            // Restored files need no initialization, so they get the short delay too.
+            // A copy that starts with the old volume's files needs no initialization, so the short delay is enough.
             var needsShortDelay = HasHealthCheck(state.SpecOf(ready)) || run.CopiesFiles;
             if (now - ready.RunningSince >= (needsShortDelay ? ShortDelay : LongDelay))
                 return null;
@@ -42,12 +42,12 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     public string? FailureReason() => RunTransitions.NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
         ?? CrashLoopError() ?? StartError();
 
-    /// <summary>The task may mount further volumes (siblings) that are being restored, and needs all of them.</summary>
+    /// <summary>The task may mount other volumes that are being restored too, and needs all of them to start.</summary>
     private string? StartError()
     {
-        var siblings = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
+        var taskVolumes = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
-            other.IsRestore && other.Namespace == run.Namespace && siblings.Contains(other.Volume)).ToList();
+            other.IsRestore && other.Namespace == run.Namespace && taskVolumes.Contains(other.Volume)).ToList();
         if (restores.Find(other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt)
             is { } failed)
             return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
@@ -62,7 +62,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     public static string EmptyCopyAdvice(Volume copy) => "If the database cannot start on its files, add "
         + $"--node {copy.Hostname} to load the dump into an empty copy of the volume";
 
-    /// <summary>The newest task, placed or waiting, that mounts the copy writable and is not a job's.</summary>
+    /// <summary>The newest task, scheduled or pending, that mounts the copy read-write. Jobs are ignored.</summary>
     public static ServiceTask? WriterOf(StateSnapshot state, Volume copy) =>
         new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.DisplayName)
             .SelectMany(service => state.TasksOf(service.Id).Values)

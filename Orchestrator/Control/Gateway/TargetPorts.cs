@@ -6,12 +6,12 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Infers the port, like a Service's targetPort, for a domain (an HTTP ingress route) without <c>=PORT</c>. A port is
-/// declared in the spec, detected by the node from the image or open sockets, or cached from earlier tasks. Pure.
+/// Infers the target port of a domain (an HTTP ingress route) that has no <c>=PORT</c>. The port is declared in the
+/// spec, detected by the node from the image or the listening sockets, or cached from earlier tasks. Pure.
 /// </summary>
 public static class TargetPorts
 {
-    /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
+    /// <summary>Cached per immutable task map, so that a pass over a service's tasks takes linear time.</summary>
     private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, ILookup<ulong, int>> ListeningByRevision = [];
 
     public static bool IsNeeded(ServiceSpec spec) =>
@@ -20,15 +20,15 @@ public static class TargetPorts
     /// <summary>The spec does not determine the port, so nodes must detect it.</summary>
     public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
 
-    /// <summary>Nodes detect a port only for diagnosis (Observed), for routing (Reported), or also as a condition for
-    /// a task of an update to count as running (Required). The same for all tasks of one revision.</summary>
+    /// <summary>How nodes use the detected port of a revision's tasks. Observed serves only diagnosis. Reported is used
+    /// for routing. Required also keeps a task of an update from counting as running until its port is known.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision)
     {
         if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
             return PortDetection.None;
         if (!NeedsDetection(service.Spec))
             return PortDetection.Observed;
-        // Not required in a rollback, which must also restore tasks whose port was never clear.
+        // A rollback does not require detection, because it must also restore tasks whose port was always ambiguous.
         var isUpdating = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
     }
@@ -54,7 +54,7 @@ public static class TargetPorts
         return port > 0 ? AllDeclared(service.Spec).Add(port) : AllDeclared(service.Spec);
     }
 
-    /// <summary>Saved when scaling to zero, so that a queued request need not wait for the detection.</summary>
+    /// <summary>The port to save when scaling to zero, so that the next request does not wait for detection.</summary>
     /// <returns>null unless the port is known only from the sockets of the current tasks</returns>
     public static RememberedPort? PortToCache(StateSnapshot state, Service service) =>
     (
@@ -104,7 +104,8 @@ public static class TargetPorts
     /// <returns>overrides for the routes whose current port or TLS setting would be wrong for this task</returns>
     public static ImmutableArray<RouteTarget> RouteOverridesOf(StateSnapshot state, Service service, ServiceTask task)
     {
-        // FormerRoutes are moving to another service. Until it is ready, they keep the ports of an earlier version.
+        // FormerRoutes are domains that are moving to another service. Until that service is ready, this one serves
+        // them on the ports of its earlier spec.
         var hasOnlyCurrentPorts = task.Revision == service.TemplateRevision && service.FormerRoutes is null;
         if (hasOnlyCurrentPorts || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
@@ -130,8 +131,9 @@ public static class TargetPorts
     }
 
     /// <summary>
-    /// The earlier route whose port the old tasks use for these requests: the one of the same name, else that of
-    /// another route with the same port. If both versions have a single port, any earlier route matches.
+    /// Finds the route of the earlier spec whose port the old tasks use for this route. The earlier route with the same
+    /// name is preferred. Next comes the earlier version of another route that now has this route's port. If each spec
+    /// uses only one port, any earlier route matches.
     /// </summary>
     /// <returns>null if the route adds a port, on which the old tasks may listen too</returns>
     public static HttpRoute? EarlierRouteOf(
@@ -145,7 +147,7 @@ public static class TargetPorts
         return named ?? (haveOnePort ? earlier[0] : null);
     }
 
-    /// <summary>Merged over the revision's running tasks, so that one scanned early agrees with the others.</summary>
+    /// <summary>Merges the ports of the revision's running tasks, because a task may be scanned too early.</summary>
     private static IEnumerable<int> ListeningPorts(StateSnapshot state, ServiceTask task) =>
         ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
             .Where(t => t.Status.State == TaskState.Running)

@@ -5,30 +5,30 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// Reserves (claims) capacity for a claimant: identical pending tasks that fit on no node. A queue is a namespace with
-/// a guaranteed amount and a fair share of the cluster, as in Kueue; to reclaim is to preempt another queue's tasks.
-/// A task is nominated for the node that makes room for it, as with a pod's <c>nominatedNodeName</c>.
+/// Reserves capacity for a <see cref="Claimant"/>, a group of identical pending tasks that fit on no node. As in Kueue,
+/// a queue is a namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by preempting
+/// other queues' tasks. A task is nominated for its reserved node, as with a pod's <c>nominatedNodeName</c>.
 /// </summary>
 internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeHolds holds)
 {
-    /// <summary>Lets short tasks end by themselves, and limits the rate of any chain of preemptions.</summary>
+    /// <summary>The wait before reclaiming. It lets short tasks finish, and slows cascading preemptions.</summary>
     public static readonly TimeSpan ReclaimDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>A search that left out nodes continues with the next ones after this time.</summary>
+    /// <summary>A search for victims covers a limited number of nodes, and moves on to others after this.</summary>
     public static readonly TimeSpan SearchPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>Tasks of one queue that wait for preempted tasks at the same time.</summary>
-    private const int MaxClaims = 64;
+    /// <summary>The maximum number of one queue's tasks that wait for their victims to stop.</summary>
+    private const int MaxClaimsPerQueue = 64;
 
     private readonly ReclaimPlanner _planner = new(state, run.Preemptions, shares);
     private readonly Dictionary<QueueShare, int> _claimCounts = [];
 
-    /// <summary>Nodes with preempted tasks, which may free more than their claimant needs.</summary>
+    /// <summary>Nodes with preempted tasks. The victims may free more capacity than their preemptor needs.</summary>
     private readonly SortedSet<int> _nodesWithVictims = [];
 
-    /// <summary>Tries in order: reclaim, preempt lower priorities in the same queue, and hold (reserve) a node until
-    /// its jobs end. Each step continues with the tasks that the previous one left.</summary>
-    /// <returns>whether capacity was set aside for the last task</returns>
+    /// <summary>Tries three steps: reclaim from other queues, preempt lower priorities in the same queue, and reserve a
+    /// node until its jobs finish. Each step handles the tasks that the previous step could not help.</summary>
+    /// <returns>whether capacity was reserved for the last task</returns>
     public bool Resolve(Claimant claimant, BlockedTasks blocked)
     {
         var (taskIndex, count) = (0, blocked.Tasks.Length);
@@ -38,7 +38,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
             taskIndex++;
         if (taskIndex < count && claimant.Preemptor.Priority.MayPreempt)
             taskIndex += PreemptByPriority(claimant, blocked, taskIndex);
-        if (taskIndex < count && TryHoldNode(claimant, blocked, taskIndex))
+        if (taskIndex < count && TryReserveNode(claimant, blocked, taskIndex))
             taskIndex++;
         if (taskIndex < count && QueueReasonOf(claimant) is { } cause)
         {
@@ -49,7 +49,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         return taskIndex == count;
     }
 
-    private bool TryHoldNode(Claimant claimant, BlockedTasks blocked, int taskIndex)
+    private bool TryReserveNode(Claimant claimant, BlockedTasks blocked, int taskIndex)
     {
         if (holds.TryHold(claimant, blocked.Tasks[taskIndex]) is not { } hold)
             return false;
@@ -59,7 +59,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         return true;
     }
 
-    /// <summary>Claims the nominated node again. A task that no longer fits there is queued in the next run.</summary>
+    /// <summary>Reserves the nominated node again. A task that no longer fits is queued in the next run.</summary>
     private bool RenewNomination(Claimant claimant, BlockedTasks blocked)
     {
         var task = blocked.Tasks[0];
@@ -79,7 +79,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     private bool TryReclaim(Claimant claimant, BlockedTasks blocked, int taskIndex)
     {
         var task = blocked.Tasks[taskIndex];
-        if (_claimCounts.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task))
+        if (_claimCounts.GetValueOrDefault(claimant.Queue) >= MaxClaimsPerQueue || IsRebalancingMove(task))
             return false;
         // The share that the victims' queues must keep. It is 0 if the task is within its own queue's guarantee.
         if (_planner.MinDonorLevelFor(claimant) is not { } minShare || !run.IsDue(claimant.Since + ReclaimDelay))
@@ -108,18 +108,19 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         return plan;
     }
 
-    /// <summary>A move that only improves the spread is not worth another queue's task.</summary>
-    private bool IsRebalanced(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
+    /// <summary>Whether the task replaces one that rebalancing moves. That does not justify a preemption.</summary>
+    private bool IsRebalancingMove(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
         is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
 
-    /// <summary>The replaced task is stopping and not overdue, so its capacity is awaited. The search may miss its
-    /// node: it skips some nodes, and a host port, replica limit or anti-affinity may still block this one.</summary>
+    /// <summary>Whether the task should wait for the capacity of the task that it replaces, which is stopping and not
+    /// overdue. The search for victims may miss that task's node: the search skips some nodes, and a host port, replica
+    /// limit or anti-affinity rule may exclude the node until the old task has stopped.</summary>
     private bool AwaitsPredecessor(ServiceTask task) => task.Restart is { } restart
         && state.Task(restart.Replaces) is { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old
         && old.Status.State.HoldsResources() && state.Node(node)?.IsSchedulable == true
         && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now)); // the deadline of its stop
 
-    /// <returns>the number of tasks that got a claim</returns>
+    /// <returns>the number of tasks for which capacity was reserved</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int firstIndex)
     {
         var (taskIndex, plannedBefore) = (firstIndex, run.Preemptions.Planned.Count);
@@ -138,7 +139,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         RecordPreemptions(plannedBefore);
     }
 
-    /// <summary>Nominates the new preemptions' tasks, and takes the victims off their queues' usage.</summary>
+    /// <summary>Nominates each new preemptor, and subtracts the victims from their queues' usage.</summary>
     private void RecordPreemptions(int firstIndex)
     {
         foreach (var preemption in run.Preemptions.Planned.Skip(firstIndex))
@@ -157,7 +158,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         run.Refuse(index, status);
     }
 
-    /// <summary>The text has no numbers, because every change of it rewrites all waiting tasks.</summary>
+    /// <summary>The reason contains no numbers, because each change of the text rewrites all pending tasks.</summary>
     /// <returns>null unless the tasks wait because of queues</returns>
     private string? QueueReasonOf(Claimant claimant)
     {

@@ -7,7 +7,7 @@ internal enum BudgetRule
 {
     Ignored,
 
-    /// <summary>Other tasks are chosen if there are any.</summary>
+    /// <summary>The budget is violated only if no other task can be stopped instead.</summary>
     Preferred,
 
     /// <summary>A budget of 0 counts as 1. Otherwise the change could never proceed.</summary>
@@ -16,7 +16,7 @@ internal enum BudgetRule
     Strict,
 }
 
-/// <summary>How many tasks may stop at once in a service without a budget, or in one database's services.</summary>
+/// <summary>Limits concurrent stops in a service without a budget, or across one database's services.</summary>
 internal enum StopConcurrency
 {
     None,
@@ -24,7 +24,7 @@ internal enum StopConcurrency
     /// <summary>The parallelism of the service's updates.</summary>
     Parallelism,
 
-    /// <summary>All other replicas must be ready, even to stop a starting task: the stop repairs nothing.</summary>
+    /// <summary>All other replicas must be ready, even if the task is still starting: this stop is no repair.</summary>
     OneByOne,
 }
 
@@ -39,7 +39,6 @@ internal readonly record struct StopRule(
         Budget >= AtLeastOne || StopConcurrency != StopConcurrency.None || WaitsForRestore || PrimaryLast;
 }
 
-/// <summary>Maps each stop cause to the safety rules that apply to it.</summary>
 internal static class StopRules
 {
     public static StopRule Of(StopCause cause) => cause switch
@@ -55,15 +54,15 @@ internal static class StopRules
         // As in Kubernetes, a priority overrides a budget only if there are no other victims.
         StopCause.Preemption => new(Preferred, WaitsForRestore: true),
 
-        // The kernel would kill a task otherwise.
+        // Otherwise, the kernel's OOM killer would kill a task.
         StopCause.MemoryPressure => new(WaitsForRestore: true),
         // The user has named these tasks, or their slots are no longer wanted.
         StopCause.Deletion or StopCause.ScaleDown or StopCause.Removal => new(WaitsForRestore: true),
         StopCause.Duplicate => new(WaitsForRestore: true),
 
-        // Waiting would keep nothing available.
+        // Delaying these stops would not preserve availability.
         StopCause.NodeLost or StopCause.RunEnded or StopCause.OwnerStopped or StopCause.VolumeSwitch => new(),
-        // Each further write would be lost.
+        // The task uses an outdated copy of its volume, so any further write would be lost.
         StopCause.OutdatedCopy => new(),
         StopCause.ForcedDrain => new(),
 

@@ -4,8 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The agent features that a node needs to resolve the service names (like Kubernetes Services) on a task's networks:
-/// those of version 0.3, or 0.4 to target one replica. Older nodes resolve a service of that name, or nothing. Pure.
+/// Finds the agent features that a node needs to resolve the service names (like Kubernetes Services) on a task's
+/// networks. Service names need version 0.3, or version 0.4 if they target one replica. An older node would resolve
+/// the name to a service with the same name, or not at all. Pure.
 /// </summary>
 public static class ServiceNameNeeds
 {

@@ -6,7 +6,6 @@ namespace Orchestrator.Control.ServiceNames;
 /// <summary>Finds the backends of a service name: a DNS name for some services, like a Kubernetes Service.</summary>
 public static class ServiceNameBackends
 {
-    /// <summary>The listed services that exist and are on the name's network.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, ServiceNameRecord name)
     {
         var scoped = state.In(name.Namespace);

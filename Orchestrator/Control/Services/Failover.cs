@@ -4,9 +4,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then the task is "set
-/// aside": still desired to run in the store, and ignored by the other reconciliation steps. If the node returns first,
-/// the slot (replica) has two tasks and <see cref="Scaling.StopDuplicates"/> keeps the running one.
+/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then, the old task's
+/// desired state stays running, and the other reconciliation steps ignore it. If the node returns first, the replica's
+/// slot has two tasks, and <see cref="Scaling.StopDuplicates"/> keeps the running one.
 /// </summary>
 internal static class Failover
 {
@@ -37,12 +37,12 @@ internal static class Failover
         task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
         && NodeFitness.MustLeave(plan, task);
 
-    /// <summary>A single writer, such as a database, may change the data before it passes its health check.</summary>
+    /// <summary>A single writer, such as a database, takes over at its start: it may write while unready.</summary>
     private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
         task.Status.State is TaskState.Running or TaskState.Complete
         || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));
 
-    /// <summary>Excludes an exclusive (at-most-one) task: it is replaced only after its node has stopped it.</summary>
+    /// <summary>False for an exclusive task: at most one may run, so it must stop before it is replaced.</summary>
     private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }

@@ -22,7 +22,7 @@ public static class FailureCauses
         }
     }
 
-    /// <summary>The task continues, but a probe fails or one of its containers is being restarted.</summary>
+    /// <summary>The task is still active, but a probe fails or one of its containers is being restarted.</summary>
     public static bool IsDegraded(ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, Status.State: TaskState.Starting or TaskState.Running }
         && task.Status.Details.Kind is TaskErrorKind.NotReady or TaskErrorKind.Restarting;
@@ -49,7 +49,8 @@ public static class FailureCauses
         return cause is not null && (cause == task || HasFailed(state, cause)) ? cause : null;
     }
 
-    /// <summary>Failed tasks of the latest update or job run, which a task of their revision may not replace.</summary>
+    /// <summary>Failed tasks of the latest update or job run. They may have no replacement of the same revision, so
+    /// <see cref="OfFailingSlots"/> can miss them.</summary>
     private static IEnumerable<ServiceTask> OfUpdateOrRun(StateSnapshot state, Service service)
     {
         var failed = state.TasksOf(service.Id).Values.Where(task => HasFailed(state, task));

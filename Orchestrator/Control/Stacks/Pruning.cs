@@ -9,8 +9,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// Removes the objects that a stack's files no longer have, like <c>docker stack deploy --prune</c>. Old tasks may call
-/// them during an update, or after a failed one, so pruning waits until the deployment's services are ready. Pure.
+/// Removes the objects that a stack's files no longer define, like <c>docker stack deploy --prune</c>. Old tasks may
+/// need them during an update or after a failed one, so pruning waits until the deployed services are ready. Pure.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 public static class Pruning
@@ -24,7 +24,7 @@ public static class Pruning
         || services.Select(after.ServiceNamed).OfType<Service>().Any(service =>
             HasChanged(before, service) || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });
 
-    /// <summary>Whether a service must be removed at once, because another one takes its data or a host port.</summary>
+    /// <summary>Whether a pruned service must go now, because another one takes over its data or host port.</summary>
     public static bool MustRemoveAtOnce(StateSnapshot before, StateSnapshot after, Service pruned) =>
         after.Services.Values.Where(next => HasChanged(before, next))
             .Any(next => TakesOver(pruned.Spec, before.Service(next.Id)?.Spec, next.Spec));
@@ -67,7 +67,8 @@ public static class Pruning
         return [];
     }
 
-    /// <returns>a minimal set of services whose removal lets a task fit; null if that is useless or needless</returns>
+    /// <returns>a minimal set of services whose removal lets a task fit; null if no task would fit even without all
+    /// pruned services, or if a task fits without any removal</returns>
     private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] unplaced, List<Service> pruned)
     {
         var state = context.State;
@@ -85,7 +86,8 @@ public static class Pruning
                 .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
     }
 
-    /// <summary>Removes the next unused objects, services first, or ends the deployment. Empty while waiting.</summary>
+    /// <summary>Removes the next unused objects, services first. Completes the deployment when none is left.</summary>
+    /// <returns>no changes while pruning must wait</returns>
     public static ImmutableArray<Change> Next(ReconcileContext context, StackRevision revision)
     {
         if (WouldInterruptJobOrRestore(context.State, revision))

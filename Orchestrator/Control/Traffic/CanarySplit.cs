@@ -19,7 +19,8 @@ internal static class CanarySplit
     public static bool IsRequested(ServiceSpec spec) =>
         CanaryOptions.Traffic.IsSet(spec) || CanaryOptions.HasAnalysis(spec);
 
-    /// <summary>Until promotion, rollback or completion. A failure's pause counts, to keep traffic limited.</summary>
+    /// <summary>True until the canaries are promoted or rolled back, or the update completes. An update that a failure
+    /// has paused stays in this stage, so that the traffic to its canaries stays limited.</summary>
     public static bool IsCanaryStage(Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, Canary: > 0, From: { } from }
         && from != service.TemplateRevision;

@@ -79,8 +79,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         span?.SetTag("swarmnet.key", key);
         try
         {
-            var applied = await context.Proposer.ProposeAsync(part, ct);
-            if (applied.Refusal is not { } refusal)
+            if ((await context.Proposer.ProposeAsync(part, ct)).Refusal is not { } refusal)
             {
                 ControllerInstruments.CountRestarts(part);
                 LogChanged(logger, controller.Name, part.Changes.Length, key);

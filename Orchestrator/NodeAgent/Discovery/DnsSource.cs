@@ -90,7 +90,6 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
             : [.. records.Select(record => AddressList.Normalize(record.Host, port)).OfType<string>()];
     }
 
-    /// <summary>A failed lookup gives no addresses, and its error as the reason why the entry is ignored.</summary>
     private static async Task<DiscoveredAddresses> TryAsync(Task<ImmutableArray<string>> lookup)
     {
         try

@@ -4,14 +4,16 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
-/// Derives the configuration of a node's HTTP proxy from its desired network state. The proxy serves domains (like an
-/// Ingress) and the service mesh: local tasks (callers) dial a virtual IP and port (a target), which nftables redirects
-/// to the proxy. An alias is a further target, on the IP of a service name (like a Kubernetes Service). Pure.
+/// Derives the configuration of a node's HTTP proxy from its desired network state. The proxy routes domains, like an
+/// Ingress, and implements the service mesh: nftables redirects local tasks' connections to the proxy if they go to a
+/// mesh target, which is a virtual IP and port. A service name, like a Kubernetes Service, has its own virtual IP. Its
+/// ports are additional mesh targets, called aliases. Pure.
 /// </summary>
 internal static class ProxyConfigs
 {
-    /// <param name="desired">its view is the cluster's state; its joining tasks were prepared on this node</param>
-    /// <param name="before">its services keep their virtual IPs, because open connections stay at the proxy</param>
+    /// <param name="desired">the cluster state, and the tasks that are joining networks on this node</param>
+    /// <param name="before">the previous configuration. A service that has left the mesh keeps its virtual IPs in the
+    /// proxy, because its open connections still pass through the proxy</param>
     internal static ProxyConfig Of(NetworkIntent desired, ProxyConfig? before = null)
     {
         var view = desired.View;
@@ -39,7 +41,7 @@ internal static class ProxyConfigs
         };
     }
 
-    /// <summary>False if its services remain only for the connections of a draining proxy.</summary>
+    /// <summary>False if the configuration has services only to drain their open connections.</summary>
     internal static bool NeedsProxy(ProxyConfig config) =>
         config.Services.Any(service => !service.Http.Routes.IsEmpty) || MeshTargets(config.Services).Any();
 
@@ -50,7 +52,7 @@ internal static class ProxyConfigs
             Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
         };
 
-    /// <summary>Whether a starting task's first call would pass through the mesh, with a known caller.</summary>
+    /// <summary>Whether the mesh would intercept a starting task's first connection and identify the task.</summary>
     /// <param name="mesh">the redirection that the node's nftables rules currently implement</param>
     internal static bool IsMeshReady(NetworkIntent desired, MeshRedirect mesh, TaskId id)
     {
@@ -61,13 +63,13 @@ internal static class ProxyConfigs
         if (targets.Length == 0)
             return true;
         var task = desired.View.Tasks.GetValueOrDefault(id.Value);
-        // Only a local task of the view must be registered as a caller; an attached container never is.
+        // Only this node's tasks are registered as callers, so a standalone container need not wait for that.
         var isCallerReady = task is null || !IsCaller(task, desired.View)
             || AddressesOf(task).All(address => mesh.Callers.Contains((task.Service, address)));
         return isCallerReady && targets.All(mesh.Targets.Contains);
     }
 
-    /// <summary>Also trusts the SNAT address from which the host forwards trusted proxies' connections.</summary>
+    /// <summary>The host source-NATs connections from trusted proxies, so the SNAT address is trusted too.</summary>
     private static ProxySettings WithTrustedSources(ProxySettings settings) => settings with
     {
         TrustedProxies = WithSnatAddresses(settings.TrustedProxies),
@@ -109,7 +111,8 @@ internal static class ProxyConfigs
             })).ToLookup(pair => pair.Id, pair => pair.Alias);
     }
 
-    /// <summary>Keeps a removed alias for open connections while its IP exists and its target is not reused.</summary>
+    /// <summary>Keeps each removed alias for its open connections. The alias is dropped when no service name has its IP
+    /// any more, or when another mesh target takes its IP and port.</summary>
     private static ImmutableArray<ProxyService> WithFormerAliases(
         ImmutableArray<ProxyService> services, NetworkView view, ProxyConfig? before)
     {
@@ -129,12 +132,13 @@ internal static class ProxyConfigs
     private static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
         services.SelectMany(service => service.VirtualAddresses
             .SelectMany(_ => service.Http.MeshPorts, (address, port) => new MeshTarget(address, port))
-            .Concat(service.Aliases.Where(a => !a.IsFormer).Select(a => new MeshTarget(a.Address, a.Port))));
+            .Concat(service.Aliases.Where(alias => !alias.IsFormer)
+                .Select(alias => new MeshTarget(alias.Address, alias.Port))));
 
-    /// <summary>Each overlay with its services that have domains (sites), and the host's link (uplink).</summary>
+    /// <summary>The networks from which clients reach the proxy: each overlay, and the link from the host.</summary>
     private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkIntent desired)
     {
-        var sites = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })
+        var withDomains = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })
             .SelectMany(service => service.Endpoints, (service, endpoint) => (endpoint.Network, service.Id))
             .ToLookup(pair => pair.Network, pair => pair.Id);
         return
@@ -143,7 +147,7 @@ internal static class ProxyConfigs
             {
                 Subnets = network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6).RemoveAll(string.IsNullOrEmpty),
                 Namespace = network.Namespace,
-                ReachableServices = network.Ingress ? [] : [.. sites[network.Id]],
+                ReachableServices = network.Ingress ? [] : [.. withDomains[network.Id]],
             }),
             new() { Subnets = [.. UplinkRange.All.Select(range => range.Block.ToString())], IsUplink = true },
         ];

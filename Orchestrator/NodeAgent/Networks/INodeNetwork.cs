@@ -6,7 +6,7 @@ public interface INodeNetwork
     /// <summary>Whether this host supports networks, and if not, why.</summary>
     NodeNetworking Description { get; }
 
-    /// <summary>The number of the last <see cref="NetworkSet"/> (update) applied with all earlier ones.</summary>
+    /// <summary>The sequence number up to which all <see cref="NetworkSet"/> updates have been applied.</summary>
     ulong Applied { get; }
 
     /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or activation request.</summary>
@@ -66,8 +66,9 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
     });
 }
 
-/// <param name="Attachments">a serialized <see cref="Attachment"/> per network, in order; empty if the engine's</param>
-/// <param name="ResolverFile">its <c>/etc/resolv.conf</c>; empty if it joins only the engine's networks</param>
+/// <param name="Attachments">a serialized <see cref="Attachment"/> for each network, in order; an empty string for a
+/// network that the engine provides</param>
+/// <param name="ResolverFile">the task's <c>/etc/resolv.conf</c>; empty if it joins only the engine's networks</param>
 public sealed record PreparedNetworks(ImmutableArray<string> Attachments, string ResolverFile);
 
 /// <summary>The host ports that are forwarded to a local task.</summary>

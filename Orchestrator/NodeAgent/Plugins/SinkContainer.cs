@@ -4,13 +4,13 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>A log sink plugin's cursor in one container's log. Outlives the task, to report gaps.</summary>
+/// <summary>A log sink plugin's cursor in one container's log. It outlives the task, so gaps can be reported.</summary>
 [MessagePackObject]
 public sealed record SinkContainer
 {
     [Key(0)] public required string Id { get; init; }
 
-    /// <summary>Its name in the pod, also for the main container.</summary>
+    /// <summary>The container's name in its pod. The main container has a name here too.</summary>
     [Key(1)] public string Name { get; init; } = "";
 
     [Key(2)] public string TaskId { get; init; } = "";
@@ -32,7 +32,7 @@ public sealed record SinkContainer
     [Key(9)] public bool IsComplete { get; init; }
 
     /// <summary>The containers of a task that have started.</summary>
-    /// <returns>each with <c>Phase</c>, an opaque token that changes whenever an ended log may have grown</returns>
+    /// <returns>each container with an opaque token that changes whenever its log may have grown after EOF</returns>
     internal static IEnumerable<(SinkContainer Container, string Phase)> Of(TaskRecord task)
     {
         var state = task.Status.State;
@@ -60,7 +60,7 @@ public sealed record SinkContainer
     };
 }
 
-/// <summary>Identifies a line, because the runtimes have no offsets.</summary>
+/// <summary>Identifies a log line by time, stream and number, because the runtimes provide no byte offsets.</summary>
 /// <remarks>Times repeat within a stream, and are not ordered across stdout and stderr.</remarks>
 [MessagePackObject]
 public sealed record SinkPosition
@@ -69,7 +69,7 @@ public sealed record SinkPosition
 
     [Key(1)] public LogStream Stream { get; init; }
 
-    /// <summary>From 1, among the stream's lines of this time. 0 is the position just before the first.</summary>
+    /// <summary>Numbers the stream's lines with this timestamp, from 1. 0 is the position before the first.</summary>
     [Key(2)] public int Number { get; init; }
 }
 

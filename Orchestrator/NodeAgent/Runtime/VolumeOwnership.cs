@@ -6,11 +6,11 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// <summary>Makes a volume writable for containers that do not run as root, like Kubernetes' fsGroup.</summary>
 internal static class VolumeOwnership
 {
-    /// <summary>Each level holds two file descriptors.</summary>
+    /// <summary>Each directory level keeps two file descriptors open.</summary>
     private const int MaxDepth = 256;
 
-    /// <summary>An attribute of a volume's root: the group last applied. Containers cannot see or change it.</summary>
-    private static readonly byte[] Marker = LibC.CString("trusted.swarmnet.fs-group");
+    /// <summary>The root's extended attribute with the last applied group. Containers cannot access it.</summary>
+    private static readonly byte[] GroupAttribute = LibC.CString("trusted.swarmnet.fs-group");
 
     private const UnixFileMode FileAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
     private const UnixFileMode DirectoryAccess = FileAccess | UnixFileMode.GroupExecute | UnixFileMode.SetGroup;
@@ -18,8 +18,7 @@ internal static class VolumeOwnership
     private const UnixFileMode Initial = (UnixFileMode)0b111_101_101;
     private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
 
-    /// <summary>Applies the fsGroup to all files once. The root comes last, so an interrupted call is redone.</summary>
-    /// <param name="name">the volume's name, for messages</param>
+    /// <summary>Applies the fsGroup once. The root is changed last, so the next call redoes a partial change.</summary>
     /// <exception cref="RuntimeException">Rejected: a file cannot be changed</exception>
     public static Task ApplyGroupAsync(string directory, string name, int group, CancellationToken ct) =>
         Task.Factory.StartNew(
@@ -35,7 +34,7 @@ internal static class VolumeOwnership
                 return;
             ChangeGroup(root, (uint)group, depth: 0, ct);
             // Not every file system has extended attributes.
-            _ = LibC.setxattr(root.HandlePath, Marker, BitConverter.GetBytes(group), sizeof(int), 0);
+            _ = LibC.setxattr(root.HandlePath, GroupAttribute, BitConverter.GetBytes(group), sizeof(int), 0);
         }
         catch (IOException e)
         {
@@ -44,7 +43,6 @@ internal static class VolumeOwnership
         }
     }
 
-    /// <summary>The volume is empty, and still has its initial mode.</summary>
     /// <exception cref="IOException">it cannot be read</exception>
     public static bool IsNew(string directory)
     {
@@ -52,7 +50,7 @@ internal static class VolumeOwnership
         return root is { Mode: Initial, IsEmpty: true };
     }
 
-    /// <summary>Nothing has been written to the volume since it was given to the group.</summary>
+    /// <summary>Nothing has been written to the volume since the fsGroup was applied.</summary>
     /// <exception cref="IOException">it cannot be read</exception>
     public static bool IsEmptyWithGroup(string directory, int group)
     {
@@ -67,12 +65,12 @@ internal static class VolumeOwnership
     private static bool HasGroupApplied(VolumeEntry root, uint group) =>
         (root.Group == group && root.Mode.HasFlag(DirectoryAccess))
         || ((root.Mode & (UnixFileMode.GroupWrite | Others)) == 0 && !root.IsEmpty
-            && (root.Group == group || MarkerOf(root) == group));
+            && (root.Group == group || RecordedGroupOf(root) == group));
 
-    private static uint? MarkerOf(VolumeEntry root)
+    private static uint? RecordedGroupOf(VolumeEntry root)
     {
         var value = new byte[sizeof(int)];
-        return LibC.getxattr(root.HandlePath, Marker, value, sizeof(int)) == sizeof(int)
+        return LibC.getxattr(root.HandlePath, GroupAttribute, value, sizeof(int)) == sizeof(int)
             ? BitConverter.ToUInt32(value)
             : null;
     }

@@ -6,10 +6,10 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The main process of an <c>exec --new</c> task. It only waits; the image may lack <c>sleep</c>.</summary>
+/// <summary>The idle main process of an <c>exec --new</c> task, whose image may lack <c>sleep</c>.</summary>
 internal static class IdleProgram
 {
-    private const string Target = "/.swarmnet-idle";
+    private const string ProgramPath = "/.swarmnet-idle";
 
     /// <summary>Makes the container run the pause program, which is added to the files mounted into it.</summary>
     /// <param name="mounted">the client's uploaded files that the container mounts read-only; null if none</param>
@@ -20,9 +20,9 @@ internal static class IdleProgram
             return (container with { Command = ["/bin/sleep"], Args = ["infinity"] }, mounted);
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
-        var folder = files.PrepareProgram(task, Target, program);
-        var all = mounted ?? folder with { Configs = [] };
-        all = all with { Uploads = [.. mounted?.Uploads ?? [], .. folder.Files] };
-        return (container with { Command = [Target], Args = [] }, all.DetectNoExec());
+        var folder = files.PrepareProgram(task, ProgramPath, program);
+        var allFiles = mounted ?? folder with { Configs = [] };
+        allFiles = allFiles with { Uploads = [.. mounted?.Uploads ?? [], .. folder.Files] };
+        return (container with { Command = [ProgramPath], Args = [] }, allFiles.DetectNoExec());
     }
 }

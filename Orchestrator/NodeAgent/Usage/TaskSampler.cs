@@ -12,7 +12,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
 {
     internal const int RuntimeReadsPerSecond = 5;
 
-    /// <summary>The timeout of all runtime calls of a round: a hung engine must not delay the other samples.</summary>
+    /// <summary>One timeout for all runtime calls of a round, so that a hung engine cannot delay the samples.</summary>
     internal static readonly TimeSpan RuntimeTimeout = TimeSpan.FromSeconds(1);
 
     private const int ConcurrentCalls = 4;
@@ -20,7 +20,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
     /// <summary>Rates that the runtime has not refreshed for so long are no longer reported.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, Tracked> _containers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TrackedContainer> _containers = new(StringComparer.Ordinal);
     private readonly long _started = time.GetTimestamp();
 
     private TimeSpan Now => time.GetElapsedTime(_started);
@@ -46,7 +46,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
                 _containers.Remove(id);
         foreach (var id in ids)
             if (!_containers.ContainsKey(id))
-                _containers.Add(id, new Tracked());
+                _containers.Add(id, new TrackedContainer());
     }
 
     private async Task CallRuntimeAsync(TimeSpan period, CancellationToken ct)
@@ -73,7 +73,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         }
     }
 
-    private async ValueTask CallAsync(string id, Tracked container, CancellationToken ct)
+    private async ValueTask CallAsync(string id, TrackedContainer container, CancellationToken ct)
     {
         container.CalledAt = Now;
         try
@@ -89,7 +89,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
         }
     }
 
-    private void ReadKernel(string id, Tracked container)
+    private void ReadKernel(string id, TrackedContainer container)
     {
         if (container.Pid > 0)
         {
@@ -139,22 +139,21 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
             ? pause
             : task.ContainerId;
 
-    /// <summary>Otherwise the traffic is counted for the host, or for the task that owns the network.</summary>
+    /// <summary>False if the task uses the host's or another task's network, where its traffic is counted.</summary>
     private static bool HasOwnNetwork(Assignment task) => task.NodeNetwork != NodeNetworks.Host
         && (task.Shared.IsEmpty
             || !Dependencies.Of(task.ServiceLabels, task.Template.Container.Labels).Any(shared => shared.Network));
 
-    /// <summary>A container first gets a PID, and from that either its kernel counters or NeedsStatsCall.</summary>
-    private sealed class Tracked
+    /// <summary>A container's sampling state. Its PID is looked up first, and then its kernel counters.</summary>
+    private sealed class TrackedContainer
     {
         public CounterRates Rates { get; } = new();
 
         public ContainerCounters? Counters { get; set; }
 
-        /// <summary>From the runtime, until the container has been looked up in the kernel's files.</summary>
+        /// <summary>The PID from the runtime. It is reset to 0 after the search for the kernel counters.</summary>
         public int Pid { get; set; }
 
-        /// <summary>The container was not found in the cgroup and /proc files, so the runtime measures it.</summary>
         public bool NeedsStatsCall { get; set; }
 
         public TimeSpan CalledAt { get; set; } = TimeSpan.MinValue;

@@ -17,7 +17,6 @@ internal sealed class LeaderTransfer(RaftState state)
         Advance();
     }
 
-    /// <summary>Sends TimeoutNow as soon as the target has caught up.</summary>
     public void Advance()
     {
         if (_target is null || _isSent || _target.Match < state.Log.Last.Index)

@@ -21,7 +21,6 @@ internal sealed record RaftOptions
     /// </summary>
     public int GraceTicks => 3 * ElectionTicks;
 
-    /// <summary>The maximum size of one command.</summary>
     public int MaxEntryBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>An append takes no more entries once it reaches this size. One entry always fits.</summary>
@@ -43,7 +42,6 @@ internal sealed record RaftOptions
     /// <summary>The maximum number of reads that wait for a quorum; more are rejected.</summary>
     public int MaxPendingReads { get; init; } = 4096;
 
-    /// <exception cref="ArgumentException">a value is out of range, or two values conflict</exception>
     public void Validate()
     {
         Invariant.Require(!Self.IsNone, "a member has an id");

@@ -13,16 +13,13 @@ public enum LogFailure
     /// <summary>Another process has locked the directory.</summary>
     InUse,
 
-    /// <summary>A newer version of the program wrote the directory.</summary>
     NewerVersion,
 
     /// <summary>Stored data is altered or missing. Nothing was truncated or repaired.</summary>
     Corrupt,
 
-    /// <summary>The directory belongs to another member.</summary>
     WrongMember,
 
-    /// <summary>Files are encrypted with a key that is missing.</summary>
     KeyMissing,
 
     /// <summary>The state machine cannot read a durable entry or snapshot.</summary>

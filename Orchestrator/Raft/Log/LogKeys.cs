@@ -4,7 +4,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The encryption keys of a Raft log, in the file <c>keys</c>. Autolock (the seal) encrypts it.</summary>
+/// <summary>The encryption keys of a Raft log, in the file <c>keys</c>. Autolock encrypts that file.</summary>
 /// <remarks>
 /// The file is replaced as a whole: header, key count u32, keys of 32 bytes (the active one last), CRC-32C of the rest.
 /// A key's id is derived from the key, so a wrong key file is detected. Any thread may read; only one may write.
@@ -31,7 +31,7 @@ public sealed class LogKeys
     /// <summary>The key for new files.</summary>
     internal LogKey Active => _keys[^1];
 
-    /// <summary>Whether a key is kept for old files only.</summary>
+    /// <summary>Whether a rotated key is still kept to decrypt older files.</summary>
     public bool HasOld => _keys.Length > 1;
 
     public DateTimeOffset ChangedAt => File.GetLastWriteTimeUtc(_path);
@@ -39,8 +39,8 @@ public sealed class LogKeys
     /// <summary>A cryptographically secure source for keys, salts and nonces.</summary>
     public Action<Span<byte>> Random { get; }
 
-    /// <param name="mayCreate">nothing in the directory is encrypted yet</param>
-    /// <exception cref="LogException">damaged, or missing although it is needed</exception>
+    /// <param name="mayCreate">true if nothing in the directory is encrypted yet, so a new key file is safe</param>
+    /// <exception cref="LogException">the key file is damaged, or is missing and must not be created</exception>
     public static LogKeys Open(
         string directory, ILogDisk disk, Action<Span<byte>> random, bool mayCreate, DiskSeal? seal = null)
     {
@@ -62,7 +62,7 @@ public sealed class LogKeys
             + $"{_path}. Nothing was changed. Files from different directories or different points in time were mixed. "
             + Corruption.Remedy);
 
-    /// <param name="id">0: the file needs no key</param>
+    /// <param name="id">the ID of a file's key; 0 if the file needs no key</param>
     public bool Lacks(ulong id) => id != 0 && !Array.Exists(_keys, key => key.Id == id);
 
     /// <summary>Returns when a new active key is durable.</summary>
@@ -72,7 +72,6 @@ public sealed class LogKeys
         Save([.. _keys, LogKey.Create(Random)]);
     }
 
-    /// <summary>Deletes the keys that no file needs, except the active one.</summary>
     public void Retain(IReadOnlySet<ulong> used)
     {
         var kept = _keys.Where(key => key == Active || used.Contains(key.Id)).ToArray();

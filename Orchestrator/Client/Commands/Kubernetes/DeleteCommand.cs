@@ -7,15 +7,15 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// Like <c>kubectl delete</c>. An object is "applied" if <c>apply</c> has created it, and is then identified by its
-/// origin, <c>Kind/name</c>. All namespaces are planned first, then changed, and then each name is reported.
+/// Like <c>kubectl delete</c>. An applied object, one that <c>apply</c> has created, is identified by its origin label,
+/// <c>Kind/name</c>. The command plans all namespaces, then deploys the plans, and then reports each object.
 /// </summary>
 internal static class DeleteCommand
 {
     private const string IgnoreMissing = "--ignore-not-found";
 
-    /// <summary>The managers forget a removed service shortly after its last task has stopped.</summary>
-    private const int NamespaceAttempts = 10;
+    /// <summary>A namespace stays in use briefly after the last task of a removed service has stopped.</summary>
+    private const int MaxNamespaceAttempts = 10;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
@@ -55,7 +55,6 @@ internal static class DeleteCommand
         return await FinishAllAsync(run, targets, deletions, dryRunSuffix, ct);
     }
 
-    /// <summary>Reports every failure. The first failure sets the exit code.</summary>
     private static async Task<int> FinishAllAsync(
         Invocation run, TargetNamespaces targets, List<Deletion> deletions, string? dryRunSuffix, CancellationToken ct)
     {
@@ -75,7 +74,7 @@ internal static class DeleteCommand
         return exitCode;
     }
 
-    /// <param name="onlyApplied">true for manifests, which do not name the stack that they were deployed as</param>
+    /// <param name="onlyApplied">true with -f, because manifests do not say which stack they were deployed as</param>
     private static async Task<Deletion> PlanAsync(
         TargetNamespaces targets, string ns, IReadOnlyList<KubeName> names, bool onlyApplied, CancellationToken ct)
     {
@@ -84,7 +83,8 @@ internal static class DeleteCommand
         var state = await targets.ReadStateAsync(ns, isDefined: false, ct);
         var origins = AppliedNamespace.OriginsIn(state);
         var applied = names.Where(name => origins.Contains(name.Origin)).ToList();
-        // Match only the name that "get" shows. By its manifest name, a repeated command could hit another stack.
+        // Match only the name that "get" shows. Stacks can share a manifest name, so a repeated command that matched
+        // that name could delete another stack's object.
         var notApplied = onlyApplied ? [] : names.Except(applied).ToList();
         var workloads = state.Services.Select(service => new KubeWorkload(service))
             .Where(workload => notApplied.Contains(workload.Name)).ToList();
@@ -101,7 +101,7 @@ internal static class DeleteCommand
         static KubeName NameOf(ServiceNameDto name) => new(KubeKind.Service, name.Spec.Name!);
     }
 
-    /// <summary>Reports one name. A workload's pod or a namespace is not in the plan, and is deleted here.</summary>
+    /// <summary>Reports one object. Also deletes a workload's pod or a namespace, which plans do not cover.</summary>
     private static async Task FinishAsync(
         Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRunSuffix,
         CancellationToken ct)
@@ -170,14 +170,14 @@ internal static class DeleteCommand
             {
                 return true; // an earlier attempt succeeded, but its response was lost
             }
-            catch (CliException e) when (e.Code == ErrorCodes.InUse && ++conflicts < NamespaceAttempts)
+            catch (CliException e) when (e.Code == ErrorCodes.InUse && ++conflicts < MaxNamespaceAttempts)
             {
                 return false;
             }
         }, ct);
     }
 
-    /// <param name="Found">those of the names that exist</param>
+    /// <param name="Found">the names whose objects exist</param>
     /// <param name="Change">null if the namespace does not exist</param>
     private sealed record Deletion(
         string Ns, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Found, AppliedNamespace? Change);

@@ -8,7 +8,6 @@ internal sealed record KubeRow(KubeName Name, string Id, DateTimeOffset CreatedA
 {
     public const string None = "<none>";
 
-    /// <summary>Another name by which it is found.</summary>
     public string? Alias { get; init; }
 
     /// <summary>The task's name, if the pod is shown under another name.</summary>

@@ -11,8 +11,9 @@ internal static class PodDeletion
     {
         if (KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name) is not { } pod)
             return false;
-        // Find also matches a pod's name in its manifest. Stacks can share that name, so a repeated command could
-        // delete another pod. Only a StatefulSet's pod (it has a TaskName) keeps a unique name, and may match that way.
+        // Find also matches the name in the pod's manifest. Several stacks can use that name, so repeating the command
+        // could delete another pod. Such a match is accepted only for a StatefulSet's pod, whose name is unique. Only
+        // those pods have a TaskName.
         if (pod.Name != name && pod.TaskName is null)
             return false;
         if (!isDryRun)
@@ -20,7 +21,7 @@ internal static class PodDeletion
         return true;
     }
 
-    /// <summary>The pods that keep an old template until they are deleted. It may list other workloads' too.</summary>
+    /// <summary>The outdated pods that are updated only when deleted. May include pods of other workloads.</summary>
     public static async Task<IReadOnlyList<TaskDto>> PendingAsync(
         Invocation run, IEnumerable<KubeWorkload> workloads, CancellationToken ct) =>
         workloads.Any(workload => workload.Service.Spec.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)

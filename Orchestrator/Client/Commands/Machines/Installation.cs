@@ -8,7 +8,6 @@ internal sealed record Installation(MachineBinary Binary, bool CopiesBinary, str
 
     public string? Warning { get; private init; }
 
-    /// <param name="problems">receives the reasons why the host cannot run it</param>
     /// <returns>null if there is no executable for the host</returns>
     public static Installation? Plan(MachineFacts facts, IReadOnlyList<MachineBinary> binaries, List<string> problems)
     {
@@ -48,7 +47,6 @@ internal sealed record Installation(MachineBinary Binary, bool CopiesBinary, str
         };
     }
 
-    /// <exception cref="CliException">there is a problem</exception>
     public static void ThrowIfAny(IReadOnlyList<string> problems)
     {
         if (problems.Count > 0)

@@ -39,13 +39,11 @@ internal static class TaskFileCreate
         };
         if (plugin is null)
             request.Data = await ReadAsync(run, kind.Name, run.Arguments[1], ct);
-        var response = await run.Api.CreateFileAsync(kind, request, ct);
-        run.Out.WriteLine(response.Id);
+        run.Out.WriteLine((await run.Api.CreateFileAsync(kind, request, ct)).Id);
         return ExitCode.Ok;
     }
 
     /// <param name="noun">secret or config</param>
-    /// <param name="path">a file, or <c>-</c> for stdin</param>
     public static async Task<byte[]> ReadAsync(Invocation run, string noun, string path, CancellationToken ct)
     {
         var data = await ReadAsync(run, path, ct);

@@ -2,20 +2,19 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Retries sending a deployment or rollback to the leader. Identical requests share one outcome.</summary>
-/// <param name="timeout">of the whole command; null for none</param>
+/// <summary>Sends a deployment or rollback to the leader, with retries. Identical requests share one outcome.</summary>
+/// <param name="timeout">the timeout of the whole command; null for none</param>
 internal sealed class Submissions(Invocation run, TimeSpan? timeout)
 {
-    private const int MaxPlans = 20;
+    private const int MaxPlanAttempts = 20;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     private TimeSpan _waited;
 
-    /// <summary>The timeout minus the time spent waiting in submissions.</summary>
     public TimeSpan? TimeLeft => timeout > _waited || timeout is null ? timeout - _waited : TimeSpan.Zero;
 
-    /// <summary>Reads the stack again if another deployment has changed it meanwhile.</summary>
+    /// <summary>Repeats the attempt if a concurrent deployment has made its plan outdated.</summary>
     /// <param name="attempt">reads the stack, and submits the differences</param>
     public static async Task<T> WithFreshPlanAsync<T>(Func<Task<T>> attempt)
     {
@@ -24,13 +23,13 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
             {
                 return await attempt();
             }
-            catch (CliException e) when (e.Code == ErrorCodes.DeploymentOutdated && plans < MaxPlans)
+            catch (CliException e) when (e.Code == ErrorCodes.DeploymentOutdated && plans < MaxPlanAttempts)
             {
                 // Nothing was stored.
             }
     }
 
-    /// <summary>Retries during a leader election, and while a run-once (one-shot) service blocks the change.</summary>
+    /// <summary>Retries during a leader election, and while a running one-shot job blocks the change.</summary>
     public async Task<T> SendAsync<T>(Func<Task<T>> submit, CancellationToken ct)
     {
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());

@@ -46,7 +46,8 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
             volume.Root.Skip("has no effect: no workload mounts a claim that matches it");
     }
 
-    /// <summary>Requires a unique match: no binding is stored, so a choice could give other data next time.</summary>
+    /// <summary>The match must be unique. Bindings are not stored, so with several candidates the next deployment
+    /// could bind the claim to other data.</summary>
     private KubernetesObject? Match(KubernetesObject claim, LabelSelector selector)
     {
         var matches = _free.Concat(_matched).Where(volume => !volume.Spec["claimRef"].Exists
@@ -111,7 +112,7 @@ internal sealed class VolumeClaims
         };
     }
 
-    /// <summary>The name includes the options, because an engine keeps those of an existing volume.</summary>
+    /// <summary>The volume's name depends on the options, because Docker never updates an existing volume's.</summary>
     public static MountDto Nfs(Field nfs, IEnumerable<string> mountOptions)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal)
@@ -168,7 +169,7 @@ internal sealed class VolumeClaims
         }
         _volumes.MarkMounted(volume);
         var spec = volume.Spec;
-        _ = (spec["storageClassName"], spec["claimRef"]["name"], spec["claimRef"]["namespace"]);
+        _ = (spec["storageClassName"], spec["claimRef"]["name"], spec["claimRef"]["namespace"]); // mark as translated
         workload.Constraints.AddRange(NodeTerms.Required(spec["nodeAffinity"]["required"]));
         if (spec["nfs"].Exists)
             return Nfs(spec["nfs"], spec["mountOptions"].Texts);

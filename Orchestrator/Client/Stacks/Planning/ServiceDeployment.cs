@@ -138,8 +138,7 @@ internal sealed class ServiceDeployment(Section service)
         foreach (var item in placement.Items("preferences"))
             if (placement.Of(item, placement.PathOf("preferences")) is { } preference)
             {
-                var spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") };
-                preferences.Add(new PlacementPreferenceDto { Spread = spread });
+                preferences.Add(new() { Spread = new SpreadDto { SpreadDescriptor = preference.Text("spread") } });
                 preference.ReportUnknownKeys();
             }
         return preferences.Count > 0 ? preferences : null;

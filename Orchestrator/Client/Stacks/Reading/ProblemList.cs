@@ -5,12 +5,12 @@ internal sealed class ProblemList
 {
     private const int MaxErrors = 100;
 
-    /// <summary>Repeats in other places do not count, so that they cannot crowd out another warning.</summary>
+    /// <summary>Counts distinct texts, so that a warning repeated in many places cannot crowd out others.</summary>
     private const int MaxWarnings = 500;
 
     private readonly List<ComposeProblem> _all = [];
 
-    // A problem that an anchor repeats is reported once.
+    // A problem that repeats through a YAML anchor is reported once.
     private readonly HashSet<ComposeProblem> _reported = [];
     private readonly HashSet<string> _details = new(StringComparer.Ordinal);
     private int _errors;
@@ -35,7 +35,6 @@ internal sealed class ProblemList
     public void Warning(SourceLocation location, string subject, string detail) =>
         Warn(new(location, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject });
 
-    /// <summary>Records an error that ends the reading, and returns the exception to throw.</summary>
     public ComposeException Fatal(SourceLocation location, string text)
     {
         Error(location, text);

@@ -34,7 +34,6 @@ public sealed record StandaloneContainer : IStoreObject
     /// <summary>The host ports that the engine has bound, including those that it picked.</summary>
     [Key(9)] public ImmutableArray<PortConfig> BoundPorts { get; init; } = [];
 
-    /// <summary>Names of the volumes that it mounts.</summary>
     [Key(10)] public ImmutableArray<string> Volumes { get; init; } = [];
 
     /// <summary>It has not exited, so its resources and ports count against the node.</summary>

@@ -96,7 +96,6 @@ public sealed class TaskChannel : IAsyncDisposable
         await WriteAsync(frame);
     }
 
-    /// <summary>Sends the rest of a stream as data, and then the end.</summary>
     public async Task SendAllAsync(Stream source, CancellationToken ct)
     {
         var buffer = new byte[TaskFrame.MaxPayloadBytes];

@@ -6,7 +6,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Quotas;
 
-/// <summary>Like Kubernetes' ResourceQuota admission. The commit conflicts if the namespace changes. Pure.</summary>
+/// <summary>Enforces quotas, like Kubernetes' ResourceQuota admission. The admitted changes fail to commit if the
+/// namespace object has changed meanwhile. Pure.</summary>
 internal static class QuotaAdmission
 {
     private const decimal Nano = 1_000_000_000;
@@ -36,7 +37,8 @@ internal static class QuotaAdmission
             added += growth;
         }
         RequireWithin(stored, QuotaUsage.Of(state, ns), added);
-        // The write makes concurrent admissions conflict. Last, because an earlier change may require this version.
+        // Updating the namespace makes concurrent admissions conflict. The update comes last, because an earlier change
+        // may require the namespace's current version.
         return changes.Add(Change.Update(stored));
     }
 
@@ -74,19 +76,18 @@ internal static class QuotaAdmission
                 ErrorCodes.QuotaExceeded);
     }
 
-    /// <summary>A scheduled job's runs may overlap. The quota counts only one, as runs bypass the API.</summary>
+    /// <summary>Scheduled runs bypass admission, so the quota counts only one run even if several overlap.</summary>
     private static bool AllowsOverlap(ServiceSpec spec) =>
         ServiceOptions.Schedule.Of(spec).Length > 0 && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
 
     private static void RequireWithin(ClusterNamespace ns, QuotaUsage used, QuotaUsage added)
     {
-        var quota = ns.Quota;
         string[] exceeded =
         [
-            .. Excess("CPUs", quota.NanoCpus, used.NanoCpus, added.NanoCpus, Nano),
-            .. Excess("MiB of memory", quota.MemoryBytes, used.MemoryBytes, added.MemoryBytes, Mebibyte),
-            .. Excess("tasks", quota.Tasks, used.Tasks, added.Tasks, 1),
-            .. Excess("published ports", quota.Ports, used.Ports, added.Ports, 1),
+            .. Excess("CPUs", ns.Quota.NanoCpus, used.NanoCpus, added.NanoCpus, Nano),
+            .. Excess("MiB of memory", ns.Quota.MemoryBytes, used.MemoryBytes, added.MemoryBytes, Mebibyte),
+            .. Excess("tasks", ns.Quota.Tasks, used.Tasks, added.Tasks, 1),
+            .. Excess("published ports", ns.Quota.Ports, used.Ports, added.Ports, 1),
         ];
         if (exceeded.Length > 0)
             throw ApiException.Forbidden(

@@ -41,7 +41,6 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
         }
     }
 
-    /// <returns>the running task</returns>
     /// <exception cref="ApiException">the job is refused, or its task does not start</exception>
     public async Task<ServiceTask> StartAsync(CancellationToken ct)
     {

@@ -106,8 +106,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         if (!http.WebSockets.WebSocketRequestedProtocols.Contains(TaskAccessJson.Protocol))
             throw ApiException.Bad($"the WebSocket must request the subprotocol {TaskAccessJson.Protocol}");
         var logger = http.RequestServices.GetRequiredService<ILoggerFactory>().For("Api.Tasks.TaskAccessEndpoints");
-        var (caller, permission) = (Caller.Of(http), http.RequiredPermission());
-        LogAccess(logger, task, caller.Name, permission);
+        LogAccess(logger, task, Caller.Of(http).Name, http.RequiredPermission());
         StreamingBody.Allow(http);
         return http.WebSockets.AcceptWebSocketAsync(new WebSocketAcceptContext
         {

@@ -68,7 +68,6 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         return remaining < MaxSleep ? remaining : MaxSleep;
     }
 
-    /// <returns>whether any run is unfinished</returns>
     private async Task<bool> ReconcileWorkersAsync(CancellationToken ct)
     {
         var runs = context.Store.Current.All(StoredKinds.BackupRuns);

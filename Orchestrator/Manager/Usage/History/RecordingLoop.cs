@@ -5,33 +5,33 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>Samples resource usage on the leader, and stores one frame (a set of data points) for each step (10 s) of
-/// the history's finest resolution (tier).</summary>
+/// <summary>Samples resource usage on the leader, and stores it at the history's finest resolution: one set of data
+/// points for each step of 10 s.</summary>
 internal sealed class RecordingLoop(
     HistoryStore history, StateStore store, Func<UsageSnapshot> usage, TimeProvider time)
 {
     public async Task RunAsync(CancellationToken ct)
     {
-        var (tier, now) = (HistoryTier.Finest, time.GetUtcNow().ToUnixTimeSeconds());
-        var recordedUntil = history.FrameStarts(tier).Where(start => start < now).Select(start => start + tier.Step)
-            .DefaultIfEmpty(now).Max();
+        var (resolution, now) = (HistoryTier.Finest, time.GetUtcNow().ToUnixTimeSeconds());
+        var recordedUntil = history.FrameStarts(resolution).Where(start => start < now)
+            .Select(start => start + resolution.Step).DefaultIfEmpty(now).Max();
         var recorder = new UsageRecorder(DateTimeOffset.FromUnixTimeSeconds(recordedUntil));
         while (true)
         {
             await Task.Delay(UntilNextSample(usage().Period, time.GetUtcNow()), time, ct);
             var at = time.GetUtcNow();
-            if (recorder.TakeFrame(at) is var (start, rows))
-                history.Append(tier, start, CollectionsMarshal.AsSpan(rows));
+            if (recorder.TakeFrame(at) is var (start, dataPoints))
+                history.Append(resolution, start, CollectionsMarshal.AsSpan(dataPoints));
             recorder.Sample(store.Current, usage(), at);
         }
     }
 
     /// <summary>Samples about as often as nodes report, at an interval that divides the step. The offset of 500 ms from
     /// the step's boundaries ensures that an imprecise timer leaves no step without a sample.</summary>
-    private static TimeSpan UntilNextSample(TimeSpan period, DateTimeOffset now)
+    private static TimeSpan UntilNextSample(TimeSpan reportPeriod, DateTimeOffset now)
     {
-        var interval = period.TotalSeconds switch { < 5 => 2_000, < 10 => 5_000, _ => 10_000 };
-        var wait = interval - ((now.ToUnixTimeMilliseconds() - 500) % interval);
-        return TimeSpan.FromMilliseconds(wait < 100 ? wait + interval : wait);
+        var intervalMs = reportPeriod.TotalSeconds switch { < 5 => 2_000, < 10 => 5_000, _ => 10_000 };
+        var waitMs = intervalMs - ((now.ToUnixTimeMilliseconds() - 500) % intervalMs);
+        return TimeSpan.FromMilliseconds(waitMs < 100 ? waitMs + intervalMs : waitMs);
     }
 }

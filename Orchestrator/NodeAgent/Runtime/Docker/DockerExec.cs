@@ -7,18 +7,19 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>Runs a client's exec command in a container.</summary>
-/// <remarks>The engine can neither signal a command nor end it on a disconnect, so this does both by PID.</remarks>
+/// <remarks>Docker cannot signal an exec command or stop it on a disconnect, so this class does both by PID.</remarks>
 internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
-    /// <summary>Detaching cannot be disabled, so these keys are unlikely. The engine delays the first one.</summary>
+    /// <summary>Docker's detach keys cannot be disabled, so this sequence is one that nobody types. Its first key must
+    /// be rare too, because the engine buffers that key until the next one arrives.</summary>
     private const string DetachKeys = "ctrl-^,ctrl-@,ctrl-_,ctrl-],q,ctrl-@,z,ctrl-_";
 
     /// <summary>The read-ahead buffer's limit. The engine and the pipes before it hold about 1.5 MB.</summary>
-    private const int MaxBytesAhead = 8 << 20;
+    private const int MaxReadAheadBytes = 8 << 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>How long a command may outlive the output of its terminal.</summary>
+    /// <summary>How long a command with a TTY may keep running after its output has ended.</summary>
     private static readonly TimeSpan TerminalGrace = TimeSpan.FromSeconds(3);
 
     private string _id = "";
@@ -77,8 +78,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
     }
 
-    /// <summary>While a slow client blocks a send, polls for the exit, then buffers the rest (read-ahead).</summary>
-    /// <remarks>The engine discards output that is still unread 2 s after the command has exited.</remarks>
+    /// <summary>Relays the output. The engine discards output that is still unread 2 s after the command has exited.
+    /// So while a slow client blocks a send, this polls for the exit, and then buffers the remaining output.</summary>
     private async Task SendOutputAsync(ExecOutput output, CancellationToken ct)
     {
         var checkedAt = time.GetTimestamp();
@@ -94,15 +95,15 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
                 if (!_hasExited)
                     _hasExited = _process is null ? await QueryHasExitedAsync(output, ct) : !_process.IsRunning;
                 if (_hasExited)
-                    await output.ReadAheadAsync(MaxBytesAhead, ct);
+                    await output.ReadAheadAsync(MaxReadAheadBytes, ct);
                 checkedAt = time.GetTimestamp();
             }
             await sending;
         }
     }
 
-    /// <summary>A late response starts the read-ahead too: the engine may be blocked on the unread output.</summary>
-    /// <remarks>Half of the limit stays free, in case the command still runs and the engine was only slow.</remarks>
+    /// <summary>If the engine responds slowly, it may be blocked on the unread output, so this buffers output too. It
+    /// fills only half of the buffer, in case the engine was merely slow and the command is still running.</summary>
     private async Task<bool> QueryHasExitedAsync(ExecOutput output, CancellationToken ct)
     {
         using var query = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -124,7 +125,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         async Task ReadAheadLaterAsync(CancellationToken token)
         {
             await Task.Delay(PollInterval * 4, time, token);
-            await output.ReadAheadAsync(MaxBytesAhead / 2, token);
+            await output.ReadAheadAsync(MaxReadAheadBytes / 2, token);
         }
     }
 
@@ -144,7 +145,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         // The oldest supported engine ignores the size in the start request.
         if (request.Tty && await engine.NegotiateAsync(ct) == EngineClient.OldestApi)
             await ResizeAsync(request.Columns, request.Rows, ct);
-        // Signals and SendOutputAsync need the process. The delay spares short commands this request.
+        // Signals and SendOutputAsync need the PID. The lookup is delayed, so that short commands finish without it.
         await Task.WhenAny(channel.Controls.WaitToReadAsync(ct).AsTask(), Task.Delay(PollInterval * 4, time, ct));
         await FindProcessAsync(ct);
         await foreach (var frame in channel.Controls.ReadAllAsync(ct))
@@ -205,7 +206,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");
     }
 
-    /// <summary>A command may outlive its output. With a detached terminal it is stopped: no key can end it.</summary>
+    /// <summary>A command may keep running after its output has ended. With a TTY, that means that the terminal was
+    /// detached. The user can then no longer interrupt the command, so it is stopped.</summary>
     private async Task<Engine.ContainerExecInspectResponse> WaitForExitAsync(bool isTerminal, CancellationToken ct)
     {
         Engine.ContainerExecInspectResponse exec;

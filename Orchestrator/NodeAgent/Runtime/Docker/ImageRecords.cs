@@ -7,7 +7,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>An image that was pulled to this node, pushed to it by a client, or copied from another node.</summary>
 /// <param name="Name">as the engine lists it</param>
-/// <param name="Id">the engine's image ID</param>
 /// <param name="Pushed">the reference of a pushed image; empty for a pulled one</param>
 /// <param name="TaggedAt">Unix milliseconds of the push that gave it the user's tag; 0 if it lacks that tag</param>
 /// <param name="OwnsTag">swarmnet also set the user's tag on the pushed image in the engine</param>

@@ -34,7 +34,6 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
         }
     }
 
-    /// <summary>Counts the matching lines, to find where the tail begins.</summary>
     /// <remarks>Logs are bounded, so reading twice is cheap. A buffer would let clients control memory use.</remarks>
     private async Task<long> CountAsync(LogOptions options, CancellationToken ct)
     {
@@ -61,7 +60,6 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
 }
 
 /// <summary>Long lines are stored in parts. All parts share the first one's filter result and timestamp.</summary>
-/// <param name="matches">called for the first part of each line</param>
 internal sealed class LineFilter(Func<LogLine, bool> matches)
 {
     private readonly LineStart?[] _open = new LineStart?[(int)LogStream.System + 1];

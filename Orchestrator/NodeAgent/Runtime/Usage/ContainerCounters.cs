@@ -49,7 +49,6 @@ internal sealed class ContainerCounters
         return table.IsEmpty ? null : stats with { Network = KernelFiles.Traffic(table) };
     }
 
-    /// <summary>Sums CPU time and memory over the process tree, for a task without a control group.</summary>
     private ContainerStats? ReadProcesses()
     {
         var (ticks, pages) = (0L, 0L);

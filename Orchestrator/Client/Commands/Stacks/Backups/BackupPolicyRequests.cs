@@ -38,7 +38,8 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
                 _stepsWithWarnings.Add(step);
             return;
         }
-        // Warnings compare the policies of a task's volumes, so earlier writes are repeated to get accurate ones.
+        // A warning compares the policies of all volumes of a task, so it may be wrong until the last policy is stored.
+        // Each earlier write that had warnings is therefore repeated now, and only its new warnings are shown.
         foreach (var earlier in _stepsWithWarnings)
             warnings.AddRange(await SetAsync(earlier));
         ServiceUpdateCalls.Warn(ns.Run, [.. warnings.Distinct()]);

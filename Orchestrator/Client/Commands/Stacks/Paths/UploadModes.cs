@@ -5,19 +5,20 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Local files of a stack are uploaded as a secret. This avoids a new upload if they differ only by the umask
-/// of their Git checkout. Git stores only the executable bit, so the Compose file's mode reveals that umask.</summary>
+/// <summary>A stack's local files are uploaded as a secret. This class reuses the stored secret if the files differ
+/// only because they were checked out with another umask. The umask is inferred from the Compose file's mode: Git
+/// stores only the executable bit, and takes the other bits from the umask.</summary>
 internal static class UploadModes
 {
     public const UnixFileMode ReadAndWrite = (UnixFileMode)0b110_110_110;
 
-    /// <summary>On the secret, in octal; absent for <see cref="DefaultUmask"/> and before version 0.5.</summary>
+    /// <summary>The secret's label with the umask in octal. Absent for the default, and before version 0.5.</summary>
     private const string Label = "swarmnet.umask";
 
     private const UnixFileMode DefaultUmask = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
     private const UnixFileMode GroupAndOtherRead = UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
-    /// <param name="trees">see <see cref="PathUploads.Trees"/></param>
+    /// <param name="trees">the local files of each upload, by the name of its secret</param>
     public static async Task<StackPlan> ReuseAsync(
         Invocation run, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees, CancellationToken ct)
     {
@@ -31,7 +32,7 @@ internal static class UploadModes
         return plan with { Secrets = secrets.ToImmutable() };
     }
 
-    /// <returns>the file without a request if the stored secret is kept</returns>
+    /// <returns>the file to deploy; its Request is null if the stored secret is reused</returns>
     private static async Task<PlannedFile> ReuseAsync(
         Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {
@@ -60,9 +61,9 @@ internal static class UploadModes
     {
         if (host.Stat(composeFile, true) is not { Kind: PathKind.File } stat)
             return DefaultUmask;
-        var masked = ~(int)stat.Mode & 0b000_110_110;
-        // A umask that withholds reading also withholds execution.
-        return (UnixFileMode)(masked | ((masked & (int)GroupAndOtherRead) >> 2));
+        var clearedBits = ~(int)stat.Mode & 0b000_110_110; // read and write, for the group and others
+        // A umask that clears a read bit is assumed to clear the matching execute bit too.
+        return (UnixFileMode)(clearedBits | ((clearedBits & (int)GroupAndOtherRead) >> 2));
     }
 
     private static UnixFileMode UmaskOf(TaskFileDto secret) =>

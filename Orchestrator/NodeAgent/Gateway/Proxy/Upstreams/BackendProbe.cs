@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <param name="IsRemoteSiteDown">at least one site whose tasks were all on other nodes is down</param>
 internal readonly record struct SiteReachability(bool AreAllDown, bool IsRemoteSiteDown);
 
-/// <summary>Without contact to the managers, tests whether the proxy's last known tasks accept connections.</summary>
+/// <summary>While the managers are unreachable, tests whether the proxy's last known tasks are reachable.</summary>
 internal sealed class BackendProbe(TimeProvider time)
 {
     /// <summary>Allows one retransmission of a lost SYN.</summary>
@@ -18,23 +18,23 @@ internal sealed class BackendProbe(TimeProvider time)
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _lock = new();
-    private Task<SiteReachability>? _running;
-    private SiteReachability? _last;
+    private Task<SiteReachability>? _probe;
+    private SiteReachability? _lastResult;
     private ProxyTable? _table;
     private long _startedAt;
 
-    /// <summary>Waits only for the first result of a table, so that a health check does not time out.</summary>
+    /// <summary>Returns the cached result, so that health checks do not time out. Only a new table waits.</summary>
     public ValueTask<SiteReachability> ReadAsync(ProxyTable table)
     {
         lock (_lock)
         {
             if (!ReferenceEquals(table, _table))
-                (_table, _running, _last) = (table, null, null);
-            if (_running is { IsCompletedSuccessfully: true })
-                _last = _running.Result;
-            if (_running is null || (_running.IsCompleted && time.GetElapsedTime(_startedAt) >= Interval))
-                (_startedAt, _running) = (time.GetTimestamp(), ProbeAsync(table));
-            return _last is { } last ? new(last) : new(_running);
+                (_table, _probe, _lastResult) = (table, null, null);
+            if (_probe is { IsCompletedSuccessfully: true })
+                _lastResult = _probe.Result;
+            if (_probe is null || (_probe.IsCompleted && time.GetElapsedTime(_startedAt) >= Interval))
+                (_startedAt, _probe) = (time.GetTimestamp(), ProbeAsync(table));
+            return _lastResult is { } last ? new(last) : new(_probe);
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed class BackendProbe(TimeProvider time)
         var port = task.Targets.Select(target => target.Port).Concat(site.Http.Routes.Select(route => route.Port))
             .Append(task.HttpPort).FirstOrDefault(number => number > 0);
         if (port == 0 || task.IsSuspended)
-            return true; // a refusal would prove nothing
+            return true; // the task has no known port or is suspended, so a refused connection would prove nothing
         try
         {
             await using var connection =
