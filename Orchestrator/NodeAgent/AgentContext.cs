@@ -11,7 +11,6 @@ using Orchestrator.NodeAgent.Traffic;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>The dependencies shared by an agent's components.</summary>
 public sealed record AgentContext(
     AgentOptions Options, IContainerRuntime Runtime, LiveIdentity Identity, TimeProvider Clock)
 {

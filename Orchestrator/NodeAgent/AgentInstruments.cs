@@ -5,7 +5,6 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>A node's metrics and traces for task operations.</summary>
 internal static class AgentInstruments
 {
     public static readonly Counter<long> FailedCalls = Instruments.Count(

@@ -23,7 +23,6 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
 
     public void Changed() => _changed.Set();
 
-    /// <summary>Returns an empty state if the file is missing or corrupt.</summary>
     public AgentState Load()
     {
         if (!File.Exists(_path))

@@ -81,7 +81,6 @@ internal sealed partial class NodeDisk(
             storage.Rotate();
     });
 
-    /// <summary>Compacts the log up to the index.</summary>
     public void RemoveThrough(ulong index, Action onDone) => Run(_log, () => storage.RemoveThrough(index), onDone);
 
     /// <param name="onDone">called with the chunk; null if the snapshot cannot be read</param>

@@ -3,17 +3,15 @@ using Orchestrator.Client.Commands;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>
-/// Adds global flags to the commands that a message suggests, so that they act on the same objects. A command that
-/// starts with a flag is left alone, so hints can be applied repeatedly.
-/// </summary>
+/// <summary>Adds the user's global flags to the commands that a message suggests, so that they act on the same objects.
+/// This is idempotent, because a suggested command that already starts with a flag is not changed.</summary>
 /// <param name="Flags">the flags that select the daemon; empty, or with a leading space</param>
 /// <param name="TargetsHost">whether a suggested init, join or leave is meant for the selected host</param>
 internal readonly partial record struct CommandHints(string Flags, bool TargetsHost)
 {
     private const string Program = "swarmnet";
 
-    /// <summary>Added to commands on namespaced objects that have no namespace flag; null adds nothing.</summary>
+    /// <summary>The namespace to add to commands for namespaced objects that select none; null adds nothing.</summary>
     public string? Namespace { get; init; }
 
     public bool IsEmpty => Flags.Length == 0 && Namespace is null;
@@ -52,8 +50,10 @@ internal readonly partial record struct CommandHints(string Flags, bool TargetsH
         || command is "apply" or "audit" or "can-i" or "cp" or "delete" or "events" or "exec" or "explain" or "get"
             or "logs" or "port-forward" or "rebalance" or "rollout" or "top" or "whoami";
 
-    /// <summary>Matches a suggested command up to the next command, semicolon or line end. The lookbehind excludes
-    /// nouns ("its swarmnet version"), quotes of the typed command, and commands for another host.</summary>
+    /// <summary>
+    /// Matches a suggested command up to the next command, semicolon or line end. The lookbehind skips swarmnet as a
+    /// noun ("its swarmnet version"), in a quote of the typed command, and in a command for another host.
+    /// </summary>
     [GeneratedRegex("""
         (?<![\w/.-]|(?:\b(?:[Aa]n?|[Tt]he|[Ii]ts|[Tt]his|no|older|newer|whose)|'s|\bon\san?\s\w+:)\s|\bin\s")
         swarmnet\s(?=[a-z])(?:(?!swarmnet\s)[^;\n])*

@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>--ulimit, --generic-resource, --host, --placement-pref and constraints.</summary>
 public static class ResourceSyntax
 {
     private static readonly string[] UlimitNames =

@@ -76,7 +76,7 @@ public static class RepositoryChecks
         return [Change.Update(policy with { Checks = [.. kept, check] })];
     }
 
-    /// <summary>Each node has its own local folder.</summary>
+    /// <summary>A local folder is a separate repository on each node, so its target includes the node ID.</summary>
     private static string TargetOf(BackupRun run) =>
         run is { Settings.Repository.IsFolder: true, IsOnNetworkStorage: false }
             ? $"{run.Settings.Repository.Location} {run.NodeId?.Value}"

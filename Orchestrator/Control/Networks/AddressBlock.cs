@@ -35,7 +35,6 @@ public readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsIpv
         ? block
         : throw new FormatException($"'{text}' is not a valid subnet");
 
-    /// <summary>The block of this size that the address is in.</summary>
     public static AddressBlock Of(UInt128 address, int prefix, bool isIpv6) =>
         new(address & ~MaskOf((isIpv6 ? 128 : 32) - prefix), prefix, isIpv6);
 

@@ -7,9 +7,9 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// One scheduler pass over the pending tasks, in batches of identical tasks. Each placement is visible to later ones.
-/// A task is identified by its index (<c>at</c>) in <c>tasks</c>. A refused task stays pending, with a reason for the
-/// user, until one of the returned <see cref="WakeEvents"/> occurs, as with kube-scheduler's queueing hints.
+/// One scheduler pass over the pending tasks, in batches of identical tasks. Each placement is visible to later ones. A
+/// refused (unschedulable) task stays pending, with a reason for the user, until one of the returned
+/// <see cref="WakeEvents"/> occurs, as with kube-scheduler's queueing hints.
 /// </summary>
 internal sealed class SchedulingRun(
     StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
@@ -39,20 +39,20 @@ internal sealed class SchedulingRun(
 
     public Preemptions Preemptions => _preemptions;
 
-    /// <summary>If set, collects the tasks that fit nowhere, and the caller (the queues) decides preemption.</summary>
+    /// <summary>If set, collects the unschedulable tasks, and leaves preemption to the caller (the queues).</summary>
     public List<BlockedTasks>? Blocked { get; set; }
 
-    public bool IsPlaced(int at) => _assigned[at] is not null;
+    public bool IsPlaced(int index) => _assigned[index] is not null;
 
-    public string? ReasonOf(int at) => _refused.GetValueOrDefault(at);
+    public string? ReasonOf(int index) => _refused.GetValueOrDefault(index);
 
-    public void Refuse(int at, string reason) => _refused[at] = reason;
+    public void Refuse(int index, string reason) => _refused[index] = reason;
 
     public void Nominate(TaskId task, Nomination nomination) => _nominations[task] = nomination;
 
     public void WakeAt(DateTimeOffset time) => _wakeAt = _wakeAt < time ? _wakeAt : time;
 
-    /// <summary>Whether the time has passed. If not, schedules another decision for it.</summary>
+    /// <summary>Whether the time has passed. If not, requests another scheduler pass at that time.</summary>
     public bool IsDue(DateTimeOffset time)
     {
         if (time > now)
@@ -72,26 +72,26 @@ internal sealed class SchedulingRun(
         var ready = tasks[batch.From..batch.To]
             .Where(task => task.Restart is not null && Volumes.BlockerOf(task) is null)
             .Select(task => task.Id).ToHashSet();
-        // Another service's task is listed here if it shares this service's network or volumes, and must not block it.
+        // Tasks of other services that share this one's network or volumes release theirs too, or they would block it.
         Retained.ReleaseFor(service, task => task.ServiceId == service ? ready.Contains(task.Id) : ready.Count > 0);
-        var wakes = PlaceGroup(tasks, batch);
-        // A task that waits for resources must also be retried when retained ones become free, which ends no task.
-        return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
+        var events = PlaceGroup(tasks, batch);
+        // Retained resources become free without a task ending, so a task that lacks resources needs these events too.
+        return events.HasFlag(WakeEvents.TaskEnds) ? events | WakeEvents.TaskPlaced | WakeEvents.Volumes : events;
     }
 
     private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup batch)
     {
         Array.Resize(ref _assigned, tasks.Length);
-        var needed = batch.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(batch.Request);
+        var dependencies = batch.Request.Dependencies.IsEmpty ? null : _colocation.NeededBy(batch.Request);
         var group = batch.IsWholeService
             ? new GroupNodes(batch.Request, _table, _colocation, networks)
             : GroupFor(batch.Request);
-        var context = new BatchContext(tasks, batch, group, needed);
+        var context = new BatchContext(tasks, batch, group, dependencies);
         if (tasks[batch.From].PinnedNode is not null)
             return PlaceEachOnItsNode(context);
-        // The batch may be a slice of a larger group, whose earlier tasks replace others too.
-        for (var at = batch.From - batch.SliceOffset; at < batch.To; at++)
-            if (NodeOfReplaced(tasks[at]) is { } node)
+        // The batch may be a slice of a larger group, so also count the tasks that earlier slices replace.
+        for (var index = batch.From - batch.SliceOffset; index < batch.To; index++)
+            if (NodeOfReplaced(tasks[index]) is { } node)
                 group.AddLeaving(node.Value);
         return Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec)
             ? PlaceWithVolumes(context)
@@ -101,67 +101,67 @@ internal sealed class SchedulingRun(
     private WakeEvents PlaceWithoutVolumes(BatchContext context)
     {
         var (batch, placeNext) = (context.Batch, NodePickerFor(context.Group, context.Batch));
-        for (var at = batch.From; at < batch.To; at++)
-            if (!TryPlaceAnywhere(context, at, placeNext))
-                return RefuseAll(context, [.. Enumerable.Range(at, batch.To - at)]);
+        for (var index = batch.From; index < batch.To; index++)
+            if (!TryPlaceAnywhere(context, index, placeNext))
+                return RefuseAll(context, [.. Enumerable.Range(index, batch.To - index)]);
         return WakeEvents.None;
     }
 
-    /// <summary>Tasks whose volumes tie them to a node go first, so that the others spread around them.</summary>
+    /// <summary>Tasks with a volume node affinity are placed first, so that the others spread around them.</summary>
     private WakeEvents PlaceWithVolumes(BatchContext context)
     {
         var batch = context.Batch;
         if (Volumes.HasNewVolume(context.Tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
             return WakeEvents.None;
-        var (wakes, untied) = (WakeEvents.None, new List<int>());
-        for (var at = batch.From; at < batch.To; at++)
+        var (events, withoutAffinity) = (WakeEvents.None, new List<int>());
+        for (var index = batch.From; index < batch.To; index++)
         {
-            wakes |= PlaceNextToData(context, at);
-            if (!IsPlaced(at) && !_refused.ContainsKey(at))
-                untied.Add(at);
+            events |= PlaceNextToData(context, index);
+            if (!IsPlaced(index) && !_refused.ContainsKey(index))
+                withoutAffinity.Add(index);
         }
-        return untied.Count == 0 ? wakes : wakes | PlaceUntied(context, untied);
+        return withoutAffinity.Count == 0 ? events : events | PlaceWithoutAffinity(context, withoutAffinity);
     }
 
-    private WakeEvents PlaceUntied(BatchContext context, List<int> untied)
+    private WakeEvents PlaceWithoutAffinity(BatchContext context, List<int> withoutAffinity)
     {
         var placeNext = NodePickerFor(context.Group, context.Batch);
-        var (tied, refused) = (new List<int>(), new List<int>());
-        foreach (var at in untied)
-            if (!Volumes.Locate(context.Tasks[at]).Required.IsEmpty)
-                tied.Add(at); // a task placed in this loop has tied their shared volume to its node
-            else if (refused.Count > 0 || !TryPlaceAnywhere(context, at, placeNext))
-                refused.Add(at);
-        var wakes = refused.Count == 0 ? WakeEvents.None : RefuseAll(context, [.. refused]) | WakeEvents.Volumes;
-        foreach (var at in tied)
-            wakes |= PlaceNextToData(context, at);
-        return wakes;
+        var (newlyBound, refused) = (new List<int>(), new List<int>());
+        foreach (var index in withoutAffinity)
+            if (!Volumes.Locate(context.Tasks[index]).Required.IsEmpty)
+                newlyBound.Add(index); // placing an earlier task has bound their shared volume to a node
+            else if (refused.Count > 0 || !TryPlaceAnywhere(context, index, placeNext))
+                refused.Add(index);
+        var events = refused.Count == 0 ? WakeEvents.None : RefuseAll(context, [.. refused]) | WakeEvents.Volumes;
+        foreach (var index in newlyBound)
+            events |= PlaceNextToData(context, index);
+        return events;
     }
 
     /// <summary>Tries the nodes that have the task's volumes. If none accepts it, the task waits for a required node,
     /// or for a preferred node that will be free soon. Otherwise it is neither placed nor refused.</summary>
-    private WakeEvents PlaceNextToData(BatchContext context, int at)
+    private WakeEvents PlaceNextToData(BatchContext context, int index)
     {
-        var (task, group, wakes) = (context.Tasks[at], context.Group, WakeEvents.None);
+        var (task, group, events) = (context.Tasks[index], context.Group, WakeEvents.None);
         var data = group.Data = Volumes.Locate(task); // the node filters read it
         var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
         if (nodes.Where(node => Accepts(node, task, group)).MinBy(group.RankOf) is { } best)
-            PlaceOn(context, at, best);
+            PlaceOn(context, index, best);
         else if (!data.Required.IsEmpty)
         {
-            var complete = nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null);
-            wakes = WaitForNode(context, at, complete, data.ExplainRefusal(group, _table));
+            var withAllVolumes = nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null);
+            events = WaitForNode(context, index, withAllVolumes, data.ExplainRefusal(group, _table));
         }
         else if (nodes.FirstOrDefault(node => IsFreeSoon(node, task, group)) is { } preferred)
         {
-            wakes = WakeEvents.All;
-            _refused.Add(at, RefusalReason.ForPinnedTask(group, preferred).Text);
+            events = WakeEvents.All;
+            _refused.Add(index, RefusalReason.ForPinnedTask(group, preferred).Text);
         }
         group.Data = DataLocation.Anywhere;
-        return wakes;
+        return events;
     }
 
-    /// <summary>The node passes all filters, except those waived so that a task can restart next to its data.</summary>
+    /// <summary>A task may restart next to its data on a node that fails only the ready or disk filter.</summary>
     private bool Accepts(Candidate node, ServiceTask task, GroupNodes group) =>
         NodeFilters.All.FirstFailing(group, node) is not { } refusal
         || (IsWaivable(refusal) && VolumeDrains.MayPlaceOn(state, node.Node, task)
@@ -169,7 +169,8 @@ internal sealed class SchedulingRun(
 
     private static bool IsWaivable(NodeFilter filter) => filter.Name is "ready" or "disk";
 
-    /// <summary>The replica's last node has only missed a heartbeat, or is blocked only by its old task.</summary>
+    /// <summary>Whether this is the replica's previous node, and it is worth waiting for: the node has only missed a
+    /// heartbeat, or only the old task blocks it.</summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, GroupNodes group)
     {
         if (Volumes.LastTaskOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
@@ -181,7 +182,7 @@ internal sealed class SchedulingRun(
             && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst;
     }
 
-    /// <summary>The stack gained a service within <see cref="StackDelay"/>, so more may follow.</summary>
+    /// <summary>Delays placement if the stack has just gained a service, because more services may follow.</summary>
     private bool WaitsForStack(ServiceSpec spec)
     {
         // The creation time comes from another manager's clock, which may be far ahead.
@@ -194,54 +195,54 @@ internal sealed class SchedulingRun(
     /// <summary>Each task is pinned to its own node, as in a global service, so each is refused separately.</summary>
     private WakeEvents PlaceEachOnItsNode(BatchContext context)
     {
-        var wakes = WakeEvents.None;
-        for (var at = context.Batch.From; at < context.Batch.To; at++)
-            wakes |= PlacePinned(context, at);
-        return wakes;
+        var events = WakeEvents.None;
+        for (var index = context.Batch.From; index < context.Batch.To; index++)
+            events |= PlacePinned(context, index);
+        return events;
     }
 
-    private WakeEvents PlacePinned(BatchContext context, int at)
+    private WakeEvents PlacePinned(BatchContext context, int index)
     {
-        var (task, group) = (context.Tasks[at], context.Group);
+        var (task, group) = (context.Tasks[index], context.Group);
         if (Volumes.BlockerOf(task) is { } blocker) // waits for a backup, restore, move or node report
         {
-            _refused.Add(at, blocker.ExplainRefusal(group, _table).Text);
+            _refused.Add(index, blocker.ExplainRefusal(group, _table).Text);
             return WakeEvents.Volumes;
         }
         var node = _table.Find(task.PinnedNode!.Value.Value);
         // Volumes is included because the end of a restore makes the restored task preemptible.
         if (node is null || NodeFilters.All.FirstFailing(group, node) is not null)
-            return WaitForNode(context, at, node, RefusalReason.ForPinnedTask(group, node)) | WakeEvents.Volumes;
-        PlaceOn(context, at, node);
+            return WaitForNode(context, index, node, RefusalReason.ForPinnedTask(group, node)) | WakeEvents.Volumes;
+        PlaceOn(context, index, node);
         return WakeEvents.None;
     }
 
-    private bool TryPlaceAnywhere(BatchContext context, int at, Func<Candidate?> placeNext)
+    private bool TryPlaceAnywhere(BatchContext context, int index, Func<Candidate?> placeNext)
     {
         if (!PassesClusterFilters(context.Group) || placeNext() is not { } node)
             return false;
-        Assign(context, at, node);
+        Assign(context, index, node);
         return true;
     }
 
-    private void PlaceOn(BatchContext context, int at, Candidate node)
+    private void PlaceOn(BatchContext context, int index, Candidate node)
     {
         _table.Journal.Add(node.Index); // tells the cached node rankings that this node has changed
         context.Group.Place(node);
-        Assign(context, at, node);
+        Assign(context, index, node);
     }
 
-    private void Assign(BatchContext context, int at, Candidate node)
+    private void Assign(BatchContext context, int index, Candidate node)
     {
-        var (task, group) = (context.Tasks[at], context.Group);
-        _assigned[at] = node;
+        var (task, group) = (context.Tasks[index], context.Group);
+        _assigned[index] = node;
         Retained.MarkPlaced(task);
         if (group.LastGrant is { } grant) // the allocated node resources, such as host ports
-            _grants.Add(at, grant);
+            _grants.Add(index, grant);
         if (!group.Request.Networks.IsEmpty)
-            _addresses.Add(at, networks.AllocateAddresses(group.Request.Networks));
+            _addresses.Add(index, networks.AllocateAddresses(group.Request.Networks));
         if (group.Request.Spec.Template.HasMounts())
-            _volumes.Add(at, Volumes.Bind(task, node.Node));
+            _volumes.Add(index, Volumes.Bind(task, node.Node));
         if (context.Dependencies is { } dependencies)
             _preemptions.Protect(node, dependencies);
         _colocation.Placed.Add(task, node.Index);
@@ -252,36 +253,37 @@ internal sealed class SchedulingRun(
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
     private WakeEvents RefuseAll(BatchContext context, int[] indexes) =>
-        RefuseOrPreempt(context, indexes, RefusalReason.Of(context.Group, _table), only: null);
+        RefuseOrPreempt(context, indexes, RefusalReason.Of(context.Group, _table), requiredNode: null);
 
     /// <param name="node">the only node that the task can use; if there is none, the task preempts nothing</param>
-    private WakeEvents WaitForNode(BatchContext context, int at, Candidate? node, RefusalReason reason)
+    private WakeEvents WaitForNode(BatchContext context, int index, Candidate? node, RefusalReason reason)
     {
         if (node is not null)
-            return RefuseOrPreempt(context, [at], reason, node);
-        _refused.Add(at, reason.Text);
+            return RefuseOrPreempt(context, [index], reason, node);
+        _refused.Add(index, reason.Text);
         return reason.Wakes;
     }
 
     /// <summary>Refuses the tasks, and preempts others for them if their priority allows it.</summary>
-    /// <param name="only">the node that they must go to; null for any</param>
-    private WakeEvents RefuseOrPreempt(BatchContext context, int[] indexes, RefusalReason reason, Candidate? only)
+    /// <param name="requiredNode">null if the tasks may run on any node</param>
+    private WakeEvents RefuseOrPreempt(
+        BatchContext context, int[] indexes, RefusalReason reason, Candidate? requiredNode)
     {
         var (group, priority) = (context.Group, context.Batch.Priority);
-        foreach (var at in indexes)
-            _refused.Add(at, reason.Text);
+        foreach (var index in indexes)
+            _refused.Add(index, reason.Text);
         if ((Blocked is null && !priority.MayPreempt) || !PassesClusterFilters(group))
             return reason.Wakes;
         var preemptor = new Preemptor(group, priority, _colocation.NeededBy(group.Request))
         {
-            OnlyNode = only, AreQueuesEnabled = Blocked is not null,
+            OnlyNode = requiredNode, AreQueuesEnabled = Blocked is not null,
         };
-        var blocked = Array.ConvertAll(indexes, at => context.Tasks[at]);
+        var blocked = Array.ConvertAll(indexes, index => context.Tasks[index]);
         if (Blocked is not null)
             Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason.Text));
         else
-            foreach (var (at, text) in indexes.Zip(_preemptions.Preempt(preemptor, blocked, reason.Text)))
-                _refused[at] = text;
+            foreach (var (index, text) in indexes.Zip(_preemptions.Preempt(preemptor, blocked, reason.Text)))
+                _refused[index] = text;
         return reason.Wakes;
     }
 
@@ -290,17 +292,17 @@ internal sealed class SchedulingRun(
         Array.Resize(ref _assigned, tasks.Length); // when nothing was tried it is still empty
         var placed = ImmutableArray.CreateBuilder<Placed>(tasks.Length);
         var refused = ImmutableArray.CreateBuilder<Refused>(_refused.Count);
-        for (var at = 0; at < tasks.Length; at++)
-            if (_assigned[at] is { } node)
-                placed.Add(new Placed(tasks[at], node.Node, _grants.GetValueOrDefault(at))
+        for (var index = 0; index < tasks.Length; index++)
+            if (_assigned[index] is { } node)
+                placed.Add(new Placed(tasks[index], node.Node, _grants.GetValueOrDefault(index))
                 {
-                    Addresses = _addresses.GetValueOrDefault(at, []),
-                    Volumes = _volumes.GetValueOrDefault(at, []),
+                    Addresses = _addresses.GetValueOrDefault(index, []),
+                    Volumes = _volumes.GetValueOrDefault(index, []),
                 });
-            else if (_refused.TryGetValue(at, out var reason))
-                refused.Add(new Refused(tasks[at], reason)
+            else if (_refused.TryGetValue(index, out var reason))
+                refused.Add(new Refused(tasks[index], reason)
                 {
-                    Nomination = _nominations.GetValueOrDefault(tasks[at].Id),
+                    Nomination = _nominations.GetValueOrDefault(tasks[index].Id),
                 });
         return new(placed.DrainToImmutable(), refused.ToImmutable())
         {
@@ -308,7 +310,7 @@ internal sealed class SchedulingRun(
         };
     }
 
-    /// <summary>The group's per-node state, including this run's placements and the capacity kept for it.</summary>
+    /// <summary>Builds the group's per-node state, including this pass's placements and reserved capacity.</summary>
     public GroupNodes GroupFor(SchedulingRequest request)
     {
         var group = new GroupNodes(request, _table, _colocation, networks).LoadFromState(state, now);
@@ -319,8 +321,8 @@ internal sealed class SchedulingRun(
         return group;
     }
 
-    /// <summary>The node of the task that this one replaces in a move or an update. Spreading ignores that task, or an
-    /// update could leave all replicas on one node.</summary>
+    /// <summary>The node of the task that this one replaces in a move or an update. Spreading must ignore the old task,
+    /// because otherwise an update could leave all replicas on one node.</summary>
     private NodeId? NodeOfReplaced(ServiceTask task)
     {
         var old = task.Restart is { } restart ? state.Task(restart.Replaces) : null;

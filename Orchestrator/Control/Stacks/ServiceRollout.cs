@@ -19,7 +19,7 @@ public enum RolloutStage
 }
 
 /// <param name="Reason">empty if the tasks explain the stage</param>
-/// <param name="WakeAt">when the stage can change without a change of the state</param>
+/// <param name="WakeAt">when to evaluate again, because time alone can change the stage</param>
 public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateTimeOffset? WakeAt = null)
 {
     public static RolloutStatus Ready { get; } = new(RolloutStage.Ready);
@@ -31,20 +31,20 @@ public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateT
 /// <param name="since">the start of the deployment; a single earlier crash does not count</param>
 internal sealed class ServiceRollout(ReconcileContext context, Service service, DateTimeOffset since)
 {
-    /// <summary>A crash right after the start shows within this time.</summary>
+    /// <summary>A task must run this long to rule out a crash right after its start.</summary>
     public static readonly TimeSpan StableTime = TimeSpan.FromSeconds(1.5);
 
     private readonly StateSnapshot _state = context.State;
 
     public Service Service => service;
 
-    /// <summary>The stack deployment prunes services afterwards, so the update's monitor period applies.</summary>
+    /// <summary>Set if the deployment then prunes services, so new tasks must outlast the monitor period.</summary>
     public bool IsMonitored { get; init; }
 
     /// <summary>The current version's tasks that are desired to run.</summary>
     public List<ServiceTask> Tasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
 
-    /// <summary>The tasks of any version that are desired to run, except a global service's on down nodes.</summary>
+    /// <summary>The tasks of any version that are desired to run, except per-node tasks on down nodes.</summary>
     private List<ServiceTask> Active => field ??=
     [
         .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
@@ -72,7 +72,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private TimeSpan MonitorPeriod => service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
 
-    /// <summary>Pruning or a switch of HTTP routes follows, or the user has set a monitor period.</summary>
+    /// <summary>True if pruning or a cutover of HTTP routes follows, or the user has set a monitor period.</summary>
     private bool NeedsMonitoring =>
         IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null;
 
@@ -82,7 +82,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private string? AwaitedJobReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
 
-    /// <summary>Scheduled runs do not belong to a deployment.</summary>
+    /// <summary>A deployment does not wait for the runs of a scheduled job.</summary>
     private RolloutStatus StatusOfJob()
     {
         if (ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest is not { } run)
@@ -116,7 +116,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         ? ServiceReconciler.Decide(context with { State = _state.Unscoped }, service.Id).Changes.IsEmpty
         : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
 
-    /// <summary>A migration (others await its completion) must finish. Other tasks may also be serving.</summary>
+    /// <summary>A task must be serving, or complete with no restart due. A migration task must be complete.</summary>
     private bool IsReadyOrDone(ServiceTask task) => task.Status.State == TaskState.Complete
         ? Restarts.IsFinal(_state, task)
         : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
@@ -126,7 +126,8 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         ? task.Meta.UpdatedAt > since
         : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
 
-    /// <summary>When the task has outlived its crashed predecessors. A container restart records no run time.</summary>
+    /// <summary>When the task will have run longer than its crashed predecessors, plus a margin. A container that is
+    /// restarted in place records no run time, so it must last for the monitor period.</summary>
     private DateTimeOffset RecoveredAt(ServiceTask task)
     {
         if (task.Status.Restarts > 0)

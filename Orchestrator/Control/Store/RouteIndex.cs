@@ -28,8 +28,8 @@ internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, ISt
 /// Finds services by their HTTP ingress routes (host and path) and by those routes' secrets, and detects conflicts. The
 /// API checks first, for the error message. The state machine checks again, so that only one concurrent write succeeds.
 /// </summary>
-/// <param name="claims">the store's secondary index, with keys like <c>route/example.com/www/PATH#SERVICE</c>. These
-/// enforce no uniqueness: versions before 0.3 stored routes unchecked, and such a state must still load</param>
+/// <param name="claims">the store's secondary index, with keys like <c>route/example.com/www/PATH#SERVICE</c>. It
+/// allows duplicate routes, because versions before 0.3 stored them unchecked, and such a state must still load</param>
 /// <param name="find">looks an object up in the whole state</param>
 public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
 {
@@ -40,7 +40,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
 
     public static bool HasRoutes(StateSnapshot state) => state.Claims.StartingWith(Routes).Any();
 
-    /// <summary>The prefix of the claims of the services whose domains use the secret.</summary>
+    /// <summary>The index key prefix of the services whose domains use the secret.</summary>
     public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
 
     public static IEnumerable<string> ClaimsOf(Service service)
@@ -54,7 +54,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
             yield return RoutePrefix(route.Host, route.Path) + service.Key;
     }
 
-    /// <summary>Only these changes are checked, so that a stored conflict does not block all other updates.</summary>
+    /// <summary>Only route and port changes are checked, so a stored conflict blocks no other update.</summary>
     public static bool NeedsConflictCheck(Service? old, Service service, GatewayPlacement gateway)
     {
         var collides = GatewayPorts.CollisionOf(service, gateway) > 0;
@@ -70,7 +70,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
 
     public Service? OwnerOf(string host, string path) => Owners(RoutePrefix(host, path)).FirstOrDefault();
 
-    /// <summary>The services and standalone containers that cannot exist together with any domain.</summary>
+    /// <summary>Services and standalone containers that publish a gateway port, which rules out domains.</summary>
     public IEnumerable<IStoreObject> PublishersOf(GatewayPlacement gateway) =>
         GatewayPorts.PrefixesOf(gateway).SelectMany(prefix => claims.StartingWith(prefix))
             .Select(claim => find(Table.Services, claim.Value) ?? find(Table.Standalones, claim.Value)!)
@@ -79,8 +79,8 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     /// <param name="service">as it is to be stored; its stored version is ignored</param>
     internal RouteConflict? ConflictOf(Service service, GatewayPlacement gateway)
     {
-        if (GatewayPorts.CollisionOf(service, gateway) > 0 && Owners(Routes, service).FirstOrDefault() is { } served)
-            return new(RouteConflictKind.PortOfGateway, "", served);
+        if (GatewayPorts.CollisionOf(service, gateway) > 0 && Owners(Routes, service).FirstOrDefault() is { } routed)
+            return new(RouteConflictKind.PortOfGateway, "", routed);
         HttpRoute[] routes = [.. GatewayOptions.RoutesOf(service.Spec)];
         if (routes.Length == 0)
             return null;
@@ -89,9 +89,9 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
             .OfType<RouteConflict>().MinBy(conflict => conflict.Kind);
         if (hostConflict is not null)
             return hostConflict;
-        foreach (var own in routes)
-            if (Owners(RoutePrefix(own.Host, own.Path), service).FirstOrDefault() is { } owner)
-                return new(RouteConflictKind.SameRoute, GatewayOptions.NameOf(own), owner);
+        foreach (var ownRoute in routes)
+            if (Owners(RoutePrefix(ownRoute.Host, ownRoute.Path), service).FirstOrDefault() is { } owner)
+                return new(RouteConflictKind.SameRoute, GatewayOptions.NameOf(ownRoute), owner);
         return PublishersOf(gateway).Where(other => other.Key != service.Key)
             .Select(other => new RouteConflict(RouteConflictKind.PortPublished, "", other)).FirstOrDefault();
     }
@@ -110,7 +110,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
             : null;
     }
 
-    /// <summary>For a wildcard, the services of the hosts that it matches; for a host, those of its wildcard.</summary>
+    /// <summary>The services of the hosts that a wildcard matches, or of the wildcard that matches a host.</summary>
     private IEnumerable<Service> OverlappingOwners(Service service, string host) => host.Contains('.')
         ? Owners(DomainName.IsWildcard(host) ? ParentPrefix(host) : $"{ParentPrefix(host)}*/", service)
         : [];
@@ -121,7 +121,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     private static bool Differs(ServiceOption option, Service old, Service service) =>
         option.TextIn(old.Spec) != option.TextIn(service.Spec);
 
-    /// <summary>The first label comes last, so that a wildcard and the hosts that it matches are adjacent.</summary>
+    /// <summary>Keys start with the parent domain, so a wildcard and the hosts that it matches are adjacent.</summary>
     private static string ParentPrefix(string host) => $"{Routes}{host.Split('.', 2).ElementAtOrDefault(1)}/";
 
     private static string HostPrefix(string host) => $"{ParentPrefix(host)}{host.Split('.', 2)[0]}/";

@@ -23,7 +23,7 @@ public sealed class StateSnapshot
     /// <summary>The stored name of this view's namespace; null for the whole state.</summary>
     public string? Scope { get; private set; }
 
-    /// <summary>The whole state, for decisions about what namespaces compete for: nodes, subnets and ports.</summary>
+    /// <summary>The whole state, for decisions on resources that namespaces share: nodes, subnets and ports.</summary>
     public StateSnapshot Unscoped => _unscoped ?? this;
 
     public ulong Index { get; internal init; }
@@ -110,7 +110,7 @@ public sealed class StateSnapshot
 
     public HeartbeatTimeouts HeartbeatTimeouts => HeartbeatTimeouts.Of(Cluster?.Spec, Nodes.Count);
 
-    /// <summary>A namespace outlives its objects, so the default view needs no filter if no other exists.</summary>
+    /// <summary>If false, the default view needs no filter, because no object can outlive its namespace.</summary>
     private bool HasOtherNamespaces()
     {
         var rows = All(StoredKinds.Namespaces);
@@ -223,7 +223,7 @@ public sealed class StateSnapshot
     /// <summary>Tasks of the service that failed on a node or were rejected there, as long as they are kept.</summary>
     public TaskMap FailuresOf(ServiceId service) => ContentOf(service).Failed;
 
-    /// <summary>By node id; nodes that hold nothing are left out.</summary>
+    /// <summary>By node ID. Nodes without any usage are omitted.</summary>
     public SortedMap<NodeUsage> UsageByNode => Usage;
 
     public NodeUsage UsageOf(NodeId node) => Usage.GetValueOrDefault(node.Value, NodeUsage.None);
@@ -269,7 +269,7 @@ public sealed class StateSnapshot
         _ => true,
     };
 
-    /// <summary>Checks the revisions, because they outlive a removed service as its tasks and webhooks do.</summary>
+    /// <summary>Uses the revisions, because tasks and webhooks can outlive their service, as revisions do.</summary>
     private bool IsInScope(ServiceId service) =>
         ByService.GetValueOrDefault(service.Value)?.Revisions.All is [var first, ..] && first.Spec.Namespace == Scope;
 }

@@ -13,10 +13,10 @@ internal enum CanaryStep
     Pause,
 }
 
-/// <param name="Reason">contains no request counts, so it is stable while the awaited condition is unchanged</param>
+/// <param name="Reason">contains no request counts, so it changes only when the awaited condition does</param>
 internal sealed record CanaryVerdict(CanaryStep Step, string Reason);
 
-/// <summary>Promotes or rolls back a canary by its error rate against the old revision's. Pure.</summary>
+/// <summary>Promotes or rolls back a canary by comparing its error rate with the old revision's. Pure.</summary>
 public static class CanaryAnalysis
 {
     /// <summary>Fewer failures are not significant, regardless of the error rate.</summary>
@@ -30,10 +30,10 @@ public static class CanaryAnalysis
     /// <summary>In standard deviations. It is high because the test is repeated after every poll.</summary>
     private const double Confidence = 3;
 
-    /// <summary>From this error rate on, matching the old revision does not show that a canary works.</summary>
+    /// <summary>From this error rate on, a canary is inconclusive even if the old revision fails as often.</summary>
     private const double BrokenRate = 0.5;
 
-    /// <summary>Each new message is a write, an event and a new version of the service.</summary>
+    /// <summary>Limits status updates, because each one causes a write, an event and a new service version.</summary>
     private static readonly TimeSpan MessageInterval = TimeSpan.FromMinutes(1);
 
     public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
@@ -95,7 +95,7 @@ public static class CanaryAnalysis
             return new(CanaryStep.Wait, $"waiting for {awaited}");
         return new(StepAfterTimeout(spec), $"the analysis waited {Text(limit)} for {awaited}");
 
-        // A restart or move resets the period, but must not fail the update, so the deadline ends the period too.
+        // A restarted or moved canary restarts the period. That must not fail the update, so the deadline caps it.
         string? AwaitedPeriod()
         {
             if (ReadyAt(state, service) is not { } readyAt)
@@ -162,9 +162,9 @@ public static class CanaryAnalysis
     /// without attempts counts as having no errors.
     /// </summary>
     private static double MinExcessRate(AttemptTally canary, AttemptTally old) =>
-        canary.ErrorRate - old.ErrorRate - double.Hypot(Margin(canary, -1), Margin(old, 1));
+        canary.ErrorRate - old.ErrorRate - double.Hypot(WilsonMargin(canary, -1), WilsonMargin(old, 1));
 
-    private static double Margin(AttemptTally tally, int side)
+    private static double WilsonMargin(AttemptTally tally, int side)
     {
         if (tally.Attempts == 0)
             return 0;

@@ -4,32 +4,30 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Decides <c>volume reset</c> for a bind-mounted host path and all paths below it. A pin (in a placement record) keeps
-/// a service on the path's node, like a required node affinity. Pure: returns the changed records, one per service.
-/// </summary>
+/// <summary>Computes the placement records that <c>volume reset</c> changes for a bind-mounted host path and all paths
+/// below it. A service's record pins it to the node that has the path, like a required node affinity. Pure.</summary>
 /// <param name="state">the view of the namespace</param>
-/// <param name="path">normalized</param>
+/// <param name="path">a normalized host path</param>
 public sealed class PathReset(StateSnapshot state, string ns, string path, DateTimeOffset now)
 {
-    /// <summary>Also pins services that mount the path and have no pin yet.</summary>
+    /// <summary>Pins the services that mount the path to the node, including those that are not pinned yet.</summary>
     public List<PlacementRecord> PinTo(Node node)
     {
         var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), record => record.Key).ToList();
         var matching = Matching(all);
-        // If the pins differ, the path holds different data on each node, so only pins to unavailable nodes are moved.
+        // Pins on several nodes mean that each node has its own data. If some nodes are unavailable, move only theirs.
         var isOnSeveralNodes = matching.DistinctBy(record => record.Pin!.NodeId).Count() > 1;
-        if (isOnSeveralNodes && matching.Exists(IsLost))
-            matching = matching.FindAll(IsLost);
-        var records = HostPathPins.WithRecordsSharingData(matching, all); // sharers of writable paths move together
+        if (isOnSeveralNodes && matching.Exists(IsNodeUnavailable))
+            matching = matching.FindAll(IsNodeUnavailable);
+        var records = HostPathPins.WithRecordsSharingData(matching, all); // services that share data move together
         foreach (var service in records.Select(record => state.ServiceNamed(record.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
         return records.ConvertAll(record => record with { Pin = record.Pin!.ConfirmedOn(node) });
 
-        bool IsLost(PlacementRecord record) => VolumeFailover.IsLost(state.Node(record.Pin!.NodeId));
+        bool IsNodeUnavailable(PlacementRecord record) => VolumeFailover.IsLost(state.Node(record.Pin!.NodeId));
     }
 
-    /// <summary>The next deployment pins the path again.</summary>
+    /// <summary>Removes the path from the pins of removed services. The next deployment pins it again.</summary>
     public List<PlacementRecord> Unpin()
     {
         var records = Matching(HostPathPins.RecordsIn(state, ns));
@@ -62,7 +60,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
             Pin = new HostPathPin { NodeId = node.Id, Paths = servicePaths.Paths },
         };
 
-    /// <summary>Data that a task writes after the user has copied the path would be lost.</summary>
+    /// <summary>Tasks on other nodes must have stopped, or their writes after the user's copy would be lost.</summary>
     private void RequireStopped(Service service, Node target)
     {
         foreach (var task in state.TasksOf(service.Id).Values)

@@ -3,10 +3,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Keeps tasks stopped (<see cref="Suspension"/>) while a backup, restore or move has a lock ("hold") on their volume
-/// ("copy"), then resumes them. The stop is a lease: unless renewed, the node resumes the task. Keys are node IDs.
-/// </summary>
+/// <summary>Keeps tasks suspended while a backup, restore or move has locked their volume, and then resumes them. A
+/// <see cref="Suspension"/> is a lease: the node resumes the task unless it is renewed. Keys are node IDs.</summary>
 public sealed class SuspensionController : IController
 {
     private static readonly TimeSpan RenewalInterval = Suspensions.Lease / 6;
@@ -26,8 +24,8 @@ public sealed class SuspensionController : IController
         {
             Table.Tasks when state.Tasks.GetValueOrDefault(key.Key) is { Suspension: not null } task =>
                 task.NodeId?.Value,
-            Table.Volumes when before.Volumes.GetValueOrDefault(key.Key) is { Hold.StopsTasks: true } copy =>
-                copy.NodeId.Value,
+            Table.Volumes when before.Volumes.GetValueOrDefault(key.Key) is { Hold.StopsTasks: true } volume =>
+                volume.NodeId.Value,
             _ => null,
         };
     }
@@ -47,13 +45,13 @@ public sealed class SuspensionController : IController
     private static ServiceTask? RenewOrResume(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
-        var copies = Suspensions.CopiesOf(state, task);
-        // The task cannot resume: its volume was replaced by another copy of the data, or the agent was downgraded.
-        if (copies.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
+        var volumes = Suspensions.CopiesOf(state, task);
+        // The task cannot resume if one of its volumes was replaced, or if the agent was downgraded.
+        if (volumes.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
             return StopPermit.Unconditional(state, StopCause.VolumeSwitch, now).Evict(task, suspension.Reason);
-        var holds = copies.Select(copy => copy.Hold).OfType<VolumeHold>().Where(hold => hold.StopsTasks).ToArray();
-        if (holds.Length > 0)
-            return WithRenewedLease(task, holds.Min(hold => hold.MaxDowntime), now);
+        var locks = volumes.Select(volume => volume.Hold).OfType<VolumeHold>().Where(item => item.StopsTasks).ToArray();
+        if (locks.Length > 0)
+            return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);
         // Wait until the node has begun the suspension. Until then, the task looks ready although it may be stopping.
         if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
             return null;

@@ -20,7 +20,6 @@ public sealed record CallerName(string? Namespace, string Service, int Port)
 
     public bool IsNone => this is { Namespace: null, Service: None };
 
-    /// <summary>Without the port.</summary>
     public string Name => Namespace is null ? Service : $"{Namespace}/{Service}";
 
     /// <returns>null if the text is invalid</returns>

@@ -6,10 +6,10 @@ namespace Orchestrator.Manager.Problems;
 internal static class JobProblems
 {
     /// <summary>An update of the job also replaces a run, so a single replaced run is not a problem.</summary>
-    private const int ReplacedRuns = 2;
+    private const int MinReplacedRuns = 2;
 
-    /// <summary>A run that blocks later ones hangs if it takes this many times as long as earlier runs.</summary>
-    private const int Overrun = 3;
+    /// <summary>A run that blocks later runs counts as hung after this multiple of the longest completed run.</summary>
+    private const int HangFactor = 3;
 
     public static Problem? Of(StateSnapshot state, Service service, DateTimeOffset now)
     {
@@ -46,7 +46,7 @@ internal static class JobProblems
     {
         var replaced = job.Runs.Reverse().Where(run => !run.IsOpen)
             .TakeWhile(run => run is { Outcome: JobOutcome.Stopped, DueAt: not null }).Count();
-        return replaced < ReplacedRuns ? null : FindingOf(
+        return replaced < MinReplacedRuns ? null : FindingOf(
             service, "does not finish", $"its last {replaced} runs were replaced by later ones", "explain service");
     }
 
@@ -56,7 +56,7 @@ internal static class JobProblems
             return null;
         var longest = job.Runs.Where(old => old.Outcome == JobOutcome.Complete).Max(old => old.EndedAt - old.StartedAt);
         var age = now - run.StartedAt;
-        if (age < ServiceProblems.StartLimit || age < longest * Overrun)
+        if (age < ServiceProblems.StartLimit || age < longest * HangFactor)
             return null;
         return FindingOf(
             service, "does not finish", $"run {run.Number} still runs, so later runs are skipped", "service logs");

@@ -5,7 +5,7 @@ internal sealed record NetworkView
 {
     internal static readonly NetworkView Empty = new();
 
-    /// <summary>More tasks than a node stops while another node's daemon is down.</summary>
+    /// <summary>Exceeds the number of tasks that this node stops while another node's daemon is down.</summary>
     private const int MaxRemovedTasks = 500;
 
     /// <summary>The version after the last applied set; 0 before the first.</summary>
@@ -69,7 +69,7 @@ internal sealed record NetworkView
         };
     }
 
-    /// <summary>For a node without managers: routes to replacement tasks, which nobody can report as ready.</summary>
+    /// <summary>Treats replacement tasks as ready while the managers, who would report that, are unreachable.</summary>
     /// <returns>null if nothing changes</returns>
     internal NetworkView? WithReplacementsReady()
     {

@@ -17,7 +17,6 @@ internal static class GrantedResources
                 ],
             };
 
-    /// <summary>The resource units whose names are device paths.</summary>
     public static ImmutableArray<string> DevicesOf(ImmutableArray<GenericResource> granted) =>
         [.. granted.Select(resource => resource.Unit).Where(DevicePath.IsValid)];
 

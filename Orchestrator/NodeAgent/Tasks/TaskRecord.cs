@@ -33,7 +33,7 @@ public sealed record TaskRecord
     /// <summary>Consecutive failed runtime calls.</summary>
     [Key(7)] public int Failures { get; init; }
 
-    /// <summary>No runtime call before this moment.</summary>
+    /// <summary>The earliest time for the next runtime call.</summary>
     [Key(8)] public DateTimeOffset? RetryAt { get; init; }
 
     /// <summary>When the task began draining its connections before a stop.</summary>
@@ -54,7 +54,7 @@ public sealed record TaskRecord
     /// <summary>Why the task is fenced: the node must stop it regardless of its desired state. Empty if not.</summary>
     [Key(14)] public string Fenced { get; init; } = "";
 
-    /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
+    /// <summary>The host's boot ID when the task was started or, if it has not started, when it was assigned.</summary>
     [Key(15)] public string Boot { get; init; } = "";
 
     /// <summary>The result of automatic port detection; null if it is off, or the task has not listened yet.</summary>
@@ -119,9 +119,11 @@ public sealed record TaskRecord
         Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
     };
 
-    /// <summary>The record to use after an agent restart. The saved state may predate an order to stop and replace the
-    /// task, so a task that had not started is held at Ready until the managers resend their assignments. An exclusive
-    /// task (never two per slot) also waits for them before it restarts its containers.</summary>
+    /// <summary>
+    /// The record to use after an agent restart. The managers may have replaced the task since the state was saved, so
+    /// a task that had not started stays at Ready until they resend the assignments. An exclusive task, which must
+    /// never run twice, also waits for the assignments before it restarts its containers.
+    /// </summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
         && (Status.State <= TaskState.Starting || MayRestartExclusively())
@@ -138,7 +140,7 @@ public sealed record TaskRecord
             ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
             : this;
 
-    /// <summary>Within a state, the managers ignore a status that is older than the previous one.</summary>
+    /// <summary>Never goes backwards during a restart: within a state, managers ignore an older status.</summary>
     public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
         Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
@@ -161,7 +163,7 @@ public sealed record TaskRecord
             OutOfMemoryAt = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true }
                 ? next.Timestamp
                 : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
-            // Without details, the managers would derive them from the text.
+            // An error always gets details, because the managers would otherwise derive them from its text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
@@ -197,13 +199,12 @@ public sealed record TaskRecord
     public bool HasContainer(string id) =>
         ContainerId == id || (Pod is { } pod && pod.Containers.Any(container => container.ContainerId == id));
 
-    /// <summary>Whether to send the status again after an assignment with the managers' known status.</summary>
+    /// <summary>Whether to resend the status, given the status that the managers sent with an assignment.</summary>
     public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !AddsNothingTo(known)
         && (isCompleteSet // a new session
             || !Status.ImageVolumes.IsEmpty // managers of version 0.3 drop them
             || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned)); // a restored cluster
 
-    /// <summary>Whether this task's status adds nothing to the known status.</summary>
     public bool AddsNothingTo(TaskStatus known) =>
         Status.State < known.State
         || (Status.State == known.State

@@ -6,7 +6,6 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>The human-readable output of the explain commands.</summary>
 internal static class ExplanationText
 {
     private const int MaxWaiting = 20;

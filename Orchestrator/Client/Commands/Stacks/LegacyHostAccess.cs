@@ -7,8 +7,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Versions before 0.3 ignored the Compose keys privileged, devices and pid. Their services stay without them
-/// while no node allows that host access, or running tasks would be replaced by unschedulable ones.</summary>
+/// <summary>Versions before 0.3 ignored the Compose keys privileged, devices and pid. Redeploying a service of such a
+/// version omits them while no node allows that host access, because its new tasks would be unschedulable.</summary>
 internal static class LegacyHostAccess
 {
     /// <summary>The Compose key and service label for each kind of host access that a daemon can allow.</summary>
@@ -56,7 +56,7 @@ internal static class LegacyHostAccess
             () => run.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct), PathClient.IsUnsupported);
         if (response is not null)
             return response.Ignored;
-        // Versions before 0.4 lack that route. One that also lacks namespaces predates 0.3, and ignores all keys.
+        // Managers before 0.4 lack that endpoint. One that also lacks namespaces predates 0.3, and ignores all keys.
         var namespaces = await OptionalCall.TryAsync(
             () => run.Api.ListNamespacesAsync(ct), LegacyErrors.IsUnknownRoute);
         return namespaces is null ? requested.Split(',') : [];

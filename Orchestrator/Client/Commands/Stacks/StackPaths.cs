@@ -10,34 +10,32 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Keeps a stack's services with the data of their relative bind mounts (project paths). A path's name is its form in
-/// the Compose file, such as <c>./data</c>; its source is the absolute path, which depends on the checkout. To bind a
-/// path is to record in the cluster which node has its data, like the node affinity of a local PersistentVolume.
+/// Keeps a stack's services on the nodes that have the data of their project paths (relative bind mounts). A path's
+/// name is its form in the Compose file, such as <c>./data</c>. Its source is the absolute path, which depends on the
+/// checkout. Binding a path records its node in the cluster, like the node affinity of a local PersistentVolume.
 /// </summary>
 internal static class StackPaths
 {
-    /// <summary>
-    /// Gives each project path the source that it had before. New paths of a remote client become volumes or uploads
-    /// (secrets that hold the local files). The cluster is not changed.
-    /// </summary>
+    /// <summary>Rewrites the plan so that deployed project paths keep their source. On a remote client, new paths
+    /// become volumes or uploads (secrets that hold the local files). The cluster is not changed.</summary>
     public static async Task<StackPlan> KeepSourcesAsync(Invocation run, StackPlan plan, CancellationToken ct)
     {
         if (plan.ProjectPaths.IsEmpty)
             return plan;
         var deployed = await DeployedPaths.ReadAsync(run, plan.Name, ct);
         var names = plan.Services.Select(service => service.Spec.Name).ToHashSet();
-        var onNodes = deployed.Bindings.Paths.Where(path => path.Confirmed && names.Contains(path.Service))
+        var boundPaths = deployed.Bindings.Paths.Where(path => path.Confirmed && names.Contains(path.Service))
             .Concat(deployed.BindMounts(plan)).ToList();
         if (deployed.Bindings.AcceptsUploads)
-            plan = await ConvertToUploadsAsync(run, plan, deployed, onNodes, ct);
-        return KeepBindSources(run, plan, onNodes);
+            plan = await ConvertToUploadsAsync(run, plan, deployed, boundPaths, ct);
+        return KeepBindSources(run, plan, boundPaths);
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
-        Invocation run, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> onNodes, CancellationToken ct)
+        Invocation run, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> boundPaths, CancellationToken ct)
     {
         plan = MovedPaths.KeepOldPaths(run, plan, deployed);
-        var uses = await PathSelection.ChooseAsync(run, plan, deployed, onNodes, ct);
+        var uses = await PathSelection.ChooseAsync(run, plan, deployed, boundPaths, ct);
         var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
         // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
         var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Rejected], ct);
@@ -69,15 +67,15 @@ internal static class StackPaths
                 string.Join('\n', failures), PathUploads.PopulateHint);
     }
 
-    /// <summary>In another checkout, <c>./data</c> is another absolute path, which does not have the data.</summary>
+    /// <summary>Keeps the deployed sources: in another checkout, <c>./data</c> is a folder without the data.</summary>
     private static StackPlan KeepBindSources(Invocation run, StackPlan plan, List<BoundPathDto> bound)
     {
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
         foreach (var (source, name) in plan.ProjectPaths)
         {
-            var users = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
-            if (users.Count == 0 || FindEarlierPath(name, users, bound) is not { } old)
+            var services = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
+            if (services.Count == 0 || FindDeployedPath(name, services, bound) is not { } old)
                 continue;
             var kept = SourceOf(name, old.Name, old.Source);
             if (kept == Normalize(source))
@@ -91,7 +89,7 @@ internal static class StackPaths
             var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
             run.Error.WriteLine($"Warning: {name} stays at {kept} on {node}. To use {source} instead, "
                 + "copy the data there and deploy on that node.");
-            foreach (var mount in users.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
+            foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
                 mount.Source = kept;
             plan = plan with
             {
@@ -102,7 +100,7 @@ internal static class StackPaths
         return plan;
     }
 
-    /// <summary>The CLI runs on the path's node, and the old source is gone or the new checkout has data.</summary>
+    /// <summary>Whether the CLI runs on the path's node, and the old source is gone or the new one has data.</summary>
     private static bool IsMovedLocally(Invocation run, string folder, BoundPathDto old, string name, string source)
     {
         var isMissing = old.Local && !run.Context.PathExists(old.Source);
@@ -126,7 +124,7 @@ internal static class StackPaths
         };
     }
 
-    /// <summary>Records the node of each path, and warns of those that use another host's files.</summary>
+    /// <summary>Records the node of each path, and warns about paths that use another host's files.</summary>
     /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
     public static async Task<ImmutableArray<string>> BindAsync(
         Invocation run, StackSteps steps, Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
@@ -180,22 +178,23 @@ internal static class StackPaths
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");
     }
 
-    /// <summary>An earlier path that locates the old checkout: by name, else by nesting, else by service.</summary>
-    private static BoundPathDto? FindEarlierPath(string name, List<ServiceSpecDto> users, List<BoundPathDto> bound)
+    /// <summary>Finds a deployed path that reveals where the old checkout is. It prefers a path with the same name,
+    /// then a parent or child path, then any path of a service that mounts this one.</summary>
+    private static BoundPathDto? FindDeployedPath(string name, List<ServiceSpecDto> services, List<BoundPathDto> bound)
     {
-        var inFolder = bound.FindAll(path => IsInFolder(path.Name) && IsInFolder(name));
+        var inProject = bound.FindAll(path => IsInProject(path.Name) && IsInProject(name));
         return bound.Find(path => path.Name == name)
-            ?? inFolder.Find(path => PathNames.Overlap(path.Name, name))
-            ?? inFolder.Find(path => users.Exists(user => user.Name == path.Service));
+            ?? inProject.Find(path => PathNames.Overlap(path.Name, name))
+            ?? inProject.Find(path => services.Exists(spec => spec.Name == path.Service));
 
-        static bool IsInFolder(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
+        static bool IsInProject(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
     }
 
-    /// <summary>With ./a at /srv/shop/a (the other name and source), the source of ./b is /srv/shop/b.</summary>
+    /// <summary>Derives a path's source from another path's: if ./a is /srv/shop/a, then ./b is /srv/shop/b.</summary>
     private static string SourceOf(string name, string otherName, string otherSource) =>
         Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
 
-    /// <summary>A fresh checkout may have the folder, with only the files that keep it in version control.</summary>
+    /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
     private static bool HasData(Invocation run, string path)
     {
         try
@@ -210,7 +209,7 @@ internal static class StackPaths
         }
     }
 
-    /// <summary>The CLI runs on the daemon's host. The web UI also uses the socket, but sees no files.</summary>
+    /// <summary>Whether the CLI runs on the daemon's host. The web UI uses the socket too, but sees no files.</summary>
     private static bool IsLocal(Invocation run, string folder) =>
         run.Address.SocketPath is not null && run.Context.PathExists(folder);
 

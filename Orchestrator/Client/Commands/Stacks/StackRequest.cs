@@ -24,7 +24,6 @@ internal sealed class StackRequest(Invocation run, string action, string name, F
 
     public string? RegistryAuth { get; init; }
 
-    /// <summary>The DTO in the HTTP request body.</summary>
     public object? Body { get; init; }
 
     public IReadOnlyDictionary<string, string>? Query { get; init; }

@@ -37,7 +37,6 @@ internal sealed record FieldRule(string Name, FieldSupport Support, string Note)
         new(name, FieldSupport.Refused, note) { Default = unless };
 }
 
-/// <summary>The fields of a Kubernetes type.</summary>
 internal sealed class TypeRules(string name, params FieldRule[] rules)
 {
     public string Name => name;

@@ -11,7 +11,6 @@ public sealed record Dependency(string Service)
 
     public bool Volumes { get; init; }
 
-    /// <summary>The volumes are mounted read-only.</summary>
     public bool ReadOnly { get; init; }
 
     public string Description => (Network, Volumes) switch

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>
 /// Signed metadata that a node stores beside a volume's data, so that it survives a loss of the managers' state. A copy
-/// is a named volume on one node. Tasks use the current copy; a stale one was replaced, as by a failover.
+/// is a named volume on one node. Tasks mount the current copy. A stale copy was replaced, for example by a failover.
 /// </summary>
 [MessagePackObject]
 public sealed record VolumeIdentity
@@ -38,7 +38,7 @@ public sealed record VolumeIdentity
     /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
-    /// <summary>The cluster restore (<see cref="ClusterFork"/>) that issued it; null before any. Not signed.</summary>
+    /// <summary>The ID of the restored cluster that issued it; null if never restored. Not signed.</summary>
     [Key(10)] public string? Fork { get; init; }
 
     public static VolumeIdentity Of(Volume copy) => new()
@@ -47,13 +47,13 @@ public sealed record VolumeIdentity
         IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)], IsIncomplete = copy.IsIncomplete,
     };
 
-    /// <summary>Managers that were restored from a backup must not overwrite a later identity.</summary>
+    /// <summary>Managers that were restored from a backup must not overwrite a later generation.</summary>
     public bool MayOverwrite(VolumeIdentity? stored) =>
         stored is null || (stored.Generation <= Generation && stored.Signature != Signature);
 }
 
-/// <summary>The signed identity of a current copy, which the node of the replaced copy also stores.</summary>
-/// <remarks>The managers may be lost before the current copy's own node has stored it.</remarks>
+/// <summary>The signed identity of the copy that replaced a stale one. The stale copy's node stores it too, because the
+/// managers may be lost before the new copy's own node has stored it.</summary>
 [MessagePackObject]
 public sealed record VolumeSuccessor
 {

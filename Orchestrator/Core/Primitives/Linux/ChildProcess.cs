@@ -61,7 +61,6 @@ public sealed class ChildProcess : IDisposable
 
     /// <summary>Writes and closes stdin, then awaits the exit. Errors and cancellation kill the process tree.</summary>
     /// <param name="read">consumes all redirected output</param>
-    /// <returns>the exit code</returns>
     public async Task<int> RunAsync(string input, Func<CancellationToken, Task> read, CancellationToken ct)
     {
         var writing = WriteAsync(input, ct);

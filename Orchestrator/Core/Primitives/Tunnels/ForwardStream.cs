@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Primitives.Tunnels;
 
-/// <summary>The base class of streams that cannot seek.</summary>
 public abstract class ForwardStream : Stream
 {
     public override bool CanRead => true;

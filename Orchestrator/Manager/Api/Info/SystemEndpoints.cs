@@ -102,7 +102,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         await JsonTree.RespondAsync(http, version);
     }
 
-    /// <summary>On the API socket mounted in tasks, the engine's version is shown: tools pick features by it.</summary>
+    /// <summary>Null except on a task socket. Tools there need the engine's version to select features.</summary>
     private NodeEngine? EngineForTaskSocket(HttpContext http) =>
         RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
 }

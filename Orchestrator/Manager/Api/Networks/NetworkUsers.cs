@@ -8,10 +8,10 @@ internal sealed record NetworkUsers(
     ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers,
     ImmutableArray<ServiceNameRecord> Names)
 {
-    /// <summary>The last revisions of removed services that keep their addresses for their dependents.</summary>
+    /// <summary>The last revisions of removed services whose addresses stay allocated for their dependents.</summary>
     public ImmutableArray<ServiceRevision> Removed { get; private init; } = [];
 
-    /// <summary>Ordered by id. Found through claims: the unique keys, such as addresses, that objects hold.</summary>
+    /// <summary>Finds the owners of the network's entries in the store's secondary index, ordered by ID.</summary>
     public static NetworkUsers Of(StateSnapshot state, NetworkId network)
     {
         var keys = new SortedSet<string>(

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Selects the unused objects that a prune deletes.</summary>
 internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
 {
     private static readonly SearchValues<char> Number = SearchValues.Create("0123456789.");

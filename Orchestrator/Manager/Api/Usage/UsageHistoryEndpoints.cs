@@ -10,10 +10,10 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Usage;
 
-/// <summary>The usage history of services and nodes, from this manager's copy. A tier is one resolution.</summary>
+/// <summary>Serves the usage time series of services and nodes, from this manager's replica of the history.</summary>
 internal sealed class UsageHistoryEndpoints(ApiContext context)
 {
-    private const int MinPeriod = 60;
+    private const int MinPeriod = 60; // seconds
 
     /// <summary>The maximum number of points in a response if the request specifies no step.</summary>
     private const int DefaultPoints = 720;
@@ -30,8 +30,9 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var service = Lookups.Service(manager.State, http.RouteText("id"));
         var (key, read) = (HistoryRow.KeyOf(service.Id), ReaderOf(http, manager));
+        var (usage, deploymentsAndScalings) = (read(key), read(HistoryRow.MarkKeyOf(key)));
         return Respond.JsonAsync(
-            http, UsageHistoryMapper.Write(service, read(key), read(HistoryRow.MarkKeyOf(key))),
+            http, UsageHistoryMapper.Write(service, usage, deploymentsAndScalings),
             UsageHistoryJson.Wire.UsageHistoryDto);
     }
 
@@ -62,11 +63,11 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         return Respond.JsonAsync(http, dto, UsageHistoryJson.Wire.RecommendationDto);
     }
 
-    /// <returns>a function that reads the series with a key, for the request's period and step (in seconds)</returns>
+    /// <returns>a function that reads a time series by key, with the request's period and step in seconds</returns>
     private static Func<ulong, UsageTimeline> ReaderOf(HttpContext http, ManagerContext manager)
     {
         var period = PeriodOf(http, HistoryTier.Finest.Retention);
-        var finest = HistoryTier.Covering(period).Step;
+        var finest = HistoryTier.Covering(period).Step; // the finest resolution that is retained for this long
         var step = http.Number("step", "whole")
             ?? (ulong)(finest * (((period - 1) / (finest * DefaultPoints)) + 1));
         if (step == 0 || step % (ulong)finest != 0 || step > (ulong)period)

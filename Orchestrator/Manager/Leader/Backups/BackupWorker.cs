@@ -10,7 +10,7 @@ internal sealed record BackupContext(
 /// <summary>Executes one phase of a <see cref="BackupRun"/> with restic, and stores its progress and result.</summary>
 internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
 {
-    /// <summary>All attempts together take longer than <see cref="ResticStreamRequest.HeartbeatTimeout"/>.</summary>
+    /// <summary>The retries must outlast <see cref="ResticStreamRequest.HeartbeatTimeout"/> in total.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
@@ -19,7 +19,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     /// <summary>restic treats a repository lock from another host as stale after 30 minutes.</summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 
-    /// <summary>The lock timeout while tasks are stopped, and for pruning, which the next backup repeats.</summary>
+    /// <summary>Applies while tasks are stopped, and to pruning, because the next backup prunes again.</summary>
     private static readonly TimeSpan ShortLockTimeout = TimeSpan.FromSeconds(30);
 
     private volatile ResticReport? _progress;

@@ -3,16 +3,16 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Networks;
 
-/// <summary>Has other nodes ping nodes over the overlay network, which a leader without tasks may not be on.</summary>
+/// <summary>Asks other nodes to ping nodes over the overlay network: a leader without tasks may not be on it.</summary>
 internal sealed class RemoteDataPathProbe(INodeStreams streams, TimeProvider time)
 {
-    /// <summary>More than one, so that a prober's own fault does not withdraw the routes to a working node.</summary>
+    /// <summary>More than one, so that a faulty prober does not get the routes to a healthy node removed.</summary>
     private const int MaxProbers = 3;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <param name="nodes">node numbers</param>
-    /// <returns>those that responded to any prober; null if no node could probe</returns>
+    /// <returns>the nodes that responded to any prober; null if no node could probe</returns>
     public async Task<IReadOnlySet<int>?> RunAsync(StateSnapshot state, ImmutableArray<int> nodes, CancellationToken ct)
     {
         var probers = state.Nodes.Values.Where(node => node.IsReady

@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>Reserves the host ports that are forwarded to tasks. A program that already has a port keeps it, but only
-/// on the addresses on which it listens. A later one gets EADDRINUSE.</summary>
+/// <summary>Reserves the host ports that are forwarded to tasks, so that a program that binds one later gets
+/// EADDRINUSE. A program that already listens on such a port keeps it, but only on its own addresses.</summary>
 /// <param name="netns">the path of the host's network namespace; empty for the current one</param>
 internal sealed class PortGuard(string netns) : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class PortGuard(string netns) : IDisposable
     private static readonly ImmutableArray<IPAddress> Resolvers =
         [IPAddress.Parse("127.0.0.53"), IPAddress.Parse("127.0.0.54")];
 
-    /// <summary>Bound, but never listening. Null if not bound, as for DNS or an outgoing connection's port.</summary>
+    /// <summary>The sockets never listen. Null if unbound, as for DNS or an outgoing connection's port.</summary>
     private readonly Dictionary<LocalPortKey, Socket?> _reserved = [];
 
     /// <summary>Caches the programs that hold ports, because finding them scans all processes.</summary>
@@ -38,7 +38,7 @@ internal sealed class PortGuard(string netns) : IDisposable
     {
         if (refresh)
             _cachedHolders = [];
-        // No socket keeps programs off the DNS port, so a refresh checks it again.
+        // The DNS port is not bound, so a program may have taken it. A refresh therefore checks it again.
         var kept = wanted.Where(port => !refresh || port.Number != Dns);
         foreach (var port in _reserved.Keys.Except(kept).ToArray())
             if (_reserved.Remove(port, out var socket))

@@ -4,17 +4,17 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>A task of this node whose service has a network policy, like a Kubernetes NetworkPolicy.</summary>
-/// <param name="Addresses">on all its networks, in both families</param>
+/// <param name="Addresses">its IPv4 and IPv6 addresses on all its networks</param>
 internal sealed record PolicedTask(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
-    /// <summary>Stands in for the unknown service of a task that the managers do not list.</summary>
+    /// <summary>A placeholder for the service of a task that the managers do not list.</summary>
     private static readonly ServiceId UnknownService = new("unlisted");
 
     private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
 
-    /// <summary>Finds these tasks in the view, the network state that the managers last sent. Pure.</summary>
-    /// <param name="previous">the last result: the tasks of a removed service keep their policy</param>
+    /// <summary>Finds the local tasks with a policy in the network state that the managers last sent. Pure.</summary>
+    /// <param name="previous">the last result, from which the tasks of a removed service keep their policy</param>
     internal static ImmutableArray<PolicedTask> AllOf(NetworkIntent desired, ImmutableArray<PolicedTask> previous)
     {
         var view = desired.View;
@@ -29,7 +29,7 @@ internal sealed record PolicedTask(
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
         }
 
-        // Tasks that this node has prepared (Joining), but that the view does not list, keep their last policy.
+        // A task that this node has prepared, but that the managers do not list, keeps its last policy.
         var unlisted = desired.Joining.Values
             .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
@@ -37,15 +37,15 @@ internal sealed record PolicedTask(
         if (unlisted.Length == 0)
             return [.. tasks];
 
-        // The managers may have given an unlisted task's address to another task.
-        var taken = view.Tasks.Values.SelectMany(AddressesOf).ToHashSet();
-        return [.. tasks, .. unlisted.Where(task => task.Addresses.All(taken.Add))];
+        // Skip an unlisted task if its address is in use: the managers may have reassigned it to another task.
+        var usedAddresses = view.Tasks.Values.SelectMany(AddressesOf).ToHashSet();
+        return [.. tasks, .. unlisted.Where(task => task.Addresses.All(usedAddresses.Add))];
     }
 
     internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) => task.Addresses.SelectMany(RouterState.IpsOf);
 
-    /// <summary>After a reboot without managers, the saved view may be older than a task. Its service is then unknown,
-    /// so the task denies all callers if any service on its networks has an allow-list.</summary>
+    /// <summary>After a reboot without managers, the saved network state may predate a task, so its service is unknown.
+    /// To fail closed, the task denies all callers if any service on its networks has an allow-list.</summary>
     private static PolicedTask? DenyIfUnknown(TaskNetworks task, NetworkView view) =>
         view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)

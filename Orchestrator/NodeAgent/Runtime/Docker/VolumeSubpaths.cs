@@ -4,12 +4,13 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Creates the missing volume subpaths of a container when it starts, because an init container may create them first.
-/// Docker Engine before 26 has no subpaths, and a plain bind mount would follow a symlink that a task has planted. So
-/// they are emulated: this class opens each subpath and bind-mounts the open handle (a pin), which the engine mounts.
+/// Creates the missing volume subpaths of a container. That happens at its start, because an init container may create
+/// them first. Docker Engine before 26 has no subpaths, and a plain bind mount would follow a symlink that a task has
+/// planted. Like the kubelet, this class therefore opens each subpath and bind-mounts the open handle on the host. The
+/// engine then mounts this staging mount into the container.
 /// </summary>
-/// <param name="root">holds a record file per container ID, and a tmpfs with the pins per container name. Pins expose
-/// the data of volumes: nothing here may ever be deleted recursively</param>
+/// <param name="root">holds a record file per container ID, and a tmpfs with the staging mounts per container name.
+/// Those mounts expose the data of volumes, so nothing here may ever be deleted recursively</param>
 internal sealed class VolumeSubpaths(string root)
 {
     private const UnixFileMode TraverseOnly = (UnixFileMode)0b111_001_001;
@@ -23,7 +24,7 @@ internal sealed class VolumeSubpaths(string root)
     public string PinDirectoryOf(string containerName) => Path.Combine(root, containerName);
 
     /// <summary>Creates a container, and records its subpaths.</summary>
-    /// <param name="isEmulated">the engine lacks subpaths; otherwise the path of the pins is empty</param>
+    /// <param name="isEmulated">the engine lacks subpaths; otherwise the staging directory is an empty string</param>
     /// <exception cref="RuntimeException">Rejected: the subpaths cannot be emulated</exception>
     public async Task<string> CreateAsync(
         RuntimeTask task, ImmutableArray<HostVolume> volumes, bool isEmulated, Func<Task<string>> create)
@@ -36,17 +37,17 @@ internal sealed class VolumeSubpaths(string root)
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine
-        var pins = isEmulated ? PinDirectoryOf(task.Name) : "";
+        var staging = isEmulated ? PinDirectoryOf(task.Name) : "";
         try
         {
-            RejectOnIoError(() => CreatePlaceholders(pins, accessible.Length));
+            RejectOnIoError(() => CreatePlaceholders(staging, accessible.Length));
             var id = await create();
-            RejectOnIoError(() => SaveRecord(id, pins, accessible));
+            RejectOnIoError(() => SaveRecord(id, staging, accessible));
             return id;
         }
         catch
         {
-            RemovePins(pins);
+            RemoveStaging(staging);
             throw;
         }
     }
@@ -57,18 +58,18 @@ internal sealed class VolumeSubpaths(string root)
     {
         if (Load(containerId) is not { } record)
             return;
-        var pins = record.Text("pins");
+        var staging = record.Text("pins");
         foreach (var (index, (volume, subpath)) in record.All("volume").Zip(record.All("subpath")).Index())
             try
             {
                 using var entry = VolumeEntry.OpenSubpath(volume, subpath);
-                if (pins.Length > 0)
-                    Pin(entry, $"{pins}/{index}");
+                if (staging.Length > 0)
+                    MountHandle(entry, $"{staging}/{index}");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 // A newer engine follows links within the volume, and reports its own errors.
-                if (pins.Length > 0)
+                if (staging.Length > 0)
                     throw new RuntimeException(
                         RuntimeFailure.Rejected, $"cannot mount volume subpath {subpath}: {e.Message}", e);
             }
@@ -79,7 +80,7 @@ internal sealed class VolumeSubpaths(string root)
     {
         if (Load(containerId) is not { } record)
             return;
-        RemovePins(record.Text("pins"));
+        RemoveStaging(record.Text("pins"));
         File.Delete(Path.Combine(root, containerId));
     }
 
@@ -88,57 +89,57 @@ internal sealed class VolumeSubpaths(string root)
             ? FieldFile.Load(path)
             : null;
 
-    /// <summary>The source of a bind mount must exist. An engine that cannot see this tmpfs could not see the pins
-    /// either, and then refuses the container instead of giving it an empty directory.</summary>
-    private void CreatePlaceholders(string pins, int count)
+    /// <summary>Creates the bind mount sources, which must exist. They are on a tmpfs, so that an engine that cannot
+    /// see the daemon's mounts rejects the container instead of giving it an empty directory.</summary>
+    private void CreatePlaceholders(string staging, int count)
     {
         Directory.CreateDirectory(root, TraverseOnly);
-        if (pins.Length == 0)
+        if (staging.Length == 0)
             return;
-        RemovePins(pins);
-        Directory.CreateDirectory(pins, TraverseOnly);
-        if (LibC.mount("swarmnet", pins, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k") != 0)
+        RemoveStaging(staging);
+        Directory.CreateDirectory(staging, TraverseOnly);
+        if (LibC.mount("swarmnet", staging, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k") != 0)
             throw new IOException(Errno.Message);
         for (var index = 0; index < count; index++)
-            Directory.CreateDirectory($"{pins}/{index}");
+            Directory.CreateDirectory($"{staging}/{index}");
     }
 
-    private void SaveRecord(string containerId, string pins, HostVolume[] volumes)
+    private void SaveRecord(string containerId, string staging, HostVolume[] volumes)
     {
-        for (var index = 0; pins.Length > 0 && index < volumes.Length; index++)
-            Directory.Delete($"{pins}/{index}"); // the placeholder: Prepare creates the real pin
+        for (var index = 0; staging.Length > 0 && index < volumes.Length; index++)
+            Directory.Delete($"{staging}/{index}"); // Prepare replaces this placeholder with the mount
         var record = new FieldFile();
-        record.Add("pins", pins);
+        record.Add("pins", staging);
         record.AddAll("volume", volumes.Select(volume => volume.Directory));
         record.AddAll("subpath", volumes.Select(volume => volume.Mount.Volume!.Subpath));
         record.Save(Path.Combine(root, containerId));
     }
 
-    private static void Pin(VolumeEntry entry, string pin)
+    private static void MountHandle(VolumeEntry entry, string mountPoint)
     {
-        TaskFolder.Unmount(pin);
-        if (Directory.Exists(pin))
-            Directory.Delete(pin);
-        File.Delete(pin);
+        TaskFolder.Unmount(mountPoint);
+        if (Directory.Exists(mountPoint))
+            Directory.Delete(mountPoint);
+        File.Delete(mountPoint);
         if (entry.IsDirectory)
-            Directory.CreateDirectory(pin);
+            Directory.CreateDirectory(mountPoint);
         else
-            File.Open(pin, FileMode.CreateNew).Dispose();
-        if (LibC.mount(entry.HandlePath, pin, null, LibC.MS_BIND, null) == 0)
+            File.Open(mountPoint, FileMode.CreateNew).Dispose();
+        if (LibC.mount(entry.HandlePath, mountPoint, null, LibC.MS_BIND, null) == 0)
             return;
         var failure = new IOException(Errno.Message);
-        TaskFolder.Unmount(Path.GetDirectoryName(pin)!); // nothing may start with the empty mount point
+        TaskFolder.Unmount(Path.GetDirectoryName(mountPoint)!); // no container may start with an empty source
         throw failure;
     }
 
-    private static void RemovePins(string pins)
+    private static void RemoveStaging(string staging)
     {
-        if (pins.Length == 0)
+        if (staging.Length == 0)
             return;
-        TaskFolder.Unmount(pins);
+        TaskFolder.Unmount(staging);
         try
         {
-            Directory.Delete(pins);
+            Directory.Delete(staging);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

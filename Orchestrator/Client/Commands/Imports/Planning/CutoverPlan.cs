@@ -43,11 +43,11 @@ internal sealed class CutoverPlan
 
     public List<ImportFinding> Findings { get; } = [];
 
-    /// <summary>An earlier run has begun to stop every unit, so the user has already accepted the warnings.</summary>
+    /// <summary>An earlier run began to stop every unit, so the user has already accepted the warnings.</summary>
     public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.CutoverUnit)
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
-    /// <summary>One plan for each group of unmoved units that are linked by shared networks, names or data.</summary>
+    /// <summary>Plans the units still in Swarm. Those that share networks, names or data get one plan.</summary>
     public static IReadOnlyList<CutoverPlan> For(ImportState state, IEnumerable<string> units)
     {
         var links = UnitLinks.Of(state);
@@ -58,7 +58,6 @@ internal sealed class CutoverPlan
         ];
     }
 
-    /// <summary>Findings that concern no particular stack.</summary>
     public static IEnumerable<ImportFinding> GlobalFindings(ImportState state)
     {
         // swarmnet also uses the port after its own.
@@ -75,7 +74,7 @@ internal sealed class CutoverPlan
                 + "login and cut over with --with-registry-auth");
     }
 
-    /// <summary>Evidence that Swarm tasks are still running, from a fresh reading of Swarm and the engines.</summary>
+    /// <summary>Finds Swarm tasks that may still run. The caller passes freshly read Swarm and engine state.</summary>
     public IEnumerable<Leftover> LingeringTasks(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
@@ -113,7 +112,7 @@ internal sealed class CutoverPlan
             service, new SpecTranslation(_state, service, Findings).Translate(data), record, data.HostsOf(service)));
     }
 
-    /// <summary>Explains why the units move together, and objects to links with units that stay in Swarm.</summary>
+    /// <summary>Explains why the units move together, and reports their links to units that stay in Swarm.</summary>
     private void AddLinkFindings(ImmutableArray<UnitLink> links)
     {
         foreach (var reason in links.Where(link => Units.Contains(link.First) && Units.Contains(link.Second))
@@ -121,12 +120,12 @@ internal sealed class CutoverPlan
             Findings.Add(new(
                 ImportState.Join(reason.SelectMany(link => new[] { link.First, link.Second })),
                 $"cut over together, because {reason.Key}"));
-        var crossing =
+        var unitsLeftInSwarm =
             from link in links
             let other = link.OtherEnd(Units)
             where other is not null && !_state.IsMoved(other)
             group other by (link.Risk, link.Text);
-        foreach (var others in crossing)
+        foreach (var others in unitsLeftInSwarm)
         {
             var text = $"{ImportState.Join(others)} would stay in Swarm, but {others.Key.Text}: cut them over together";
             Findings.Add(others.Key.Risk is { } risk
@@ -135,7 +134,6 @@ internal sealed class CutoverPlan
         }
     }
 
-    /// <summary>Warns of standalone containers that are attached to the services' Swarm networks.</summary>
     private void AddAttachedContainerFindings(List<OldService> services)
     {
         var networks = services.SelectMany(item => item.Networks).Select(item => _state.Old.Network(item.Target)?.Id);

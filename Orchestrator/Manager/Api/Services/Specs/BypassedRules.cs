@@ -19,9 +19,9 @@ internal static class BypassedRules
         var index = RouteIndex.Of(state);
         foreach (var route in GatewayOptions.Domains.Of(spec))
         {
-            // The existing route (host and path) that receives these requests now, and its service.
+            // Find the existing route (host and path) that receives these requests now, and the service that owns it.
             var (name, owner) = RouteTakeovers.MatchingNames(route)
-                .Select(at => (at, Owner: index.OwnerOf(RouteTakeovers.HostOf(at), RouteTakeovers.PathOf(at))))
+                .Select(key => (key, Owner: index.OwnerOf(RouteTakeovers.HostOf(key), RouteTakeovers.PathOf(key))))
                 .FirstOrDefault(pair => pair.Owner is not null);
             if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))
                 continue;
@@ -32,17 +32,17 @@ internal static class BypassedRules
             var paths = RouteOptions.Scoped.Of(owner.Spec).Select(item => item.Path)
                 .Where(path => ScopedOptions.IsUnder(path, route.Path)).Prepend(route.Path).ToList();
             foreach (var (rule, options) in Rules)
-                if (paths.Find(path => Has(owner.Spec, host, path, options) && !Has(spec, route.Host, path, options))
-                    is { } open)
+                if (paths.Find(path => Protects(owner.Spec, host, path, options)
+                    && !Protects(spec, route.Host, path, options)) is { } open)
                     yield return $"the new route {GatewayOptions.NameOf(route)} of {spec.Name} has no {rule}: requests "
                         + $"for {route.Host}{open} no longer pass that of {host}{open} of {owner.Spec.Name}";
         }
     }
 
     /// <summary>The paths of an authentication server must be reachable without a login.</summary>
-    private static bool IsAuthServerOf(ServiceSpec user, ServiceSpec spec) =>
-        GatewayOptions.AuthAddressesOf(user.Labels).Any(address => address.Name == spec.Name);
+    private static bool IsAuthServerOf(ServiceSpec protectedSpec, ServiceSpec spec) =>
+        GatewayOptions.AuthAddressesOf(protectedSpec.Labels).Any(address => address.Name == spec.Name);
 
-    private static bool Has(ServiceSpec spec, string host, string path, ServiceOption[] options) =>
+    private static bool Protects(ServiceSpec spec, string host, string path, ServiceOption[] options) =>
         options.Any(option => ScopedOptions.LabelsAt(spec, host, path).ContainsKey(option.Label));
 }
