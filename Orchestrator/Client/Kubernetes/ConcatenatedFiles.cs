@@ -4,11 +4,10 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes;
 
-/// <summary>
-/// Reads the output of <c>cat *.yaml</c>, which may lack separators and final newlines. Text that does not parse is
-/// split where a new object appears to start. After a missing newline, the next file's first line is "attached" to the
-/// last value, as in <c>port: 80---</c> or <c>port: 80apiVersion: v1</c>.
-/// </summary>
+/// <summary>Reads the output of <c>cat *.yaml</c>, which may lack separators and final newlines. If the text does not
+/// parse, it is split wherever a new object appears to start.</summary>
+/// <remarks>If a file lacks its final newline, the first line of the next file is attached to its last value, as in
+/// <c>port: 80---</c> or <c>port: 80apiVersion: v1</c>.</remarks>
 internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, ProblemList problems)
 {
     /// <summary>The offset and line number of the current part.</summary>
@@ -48,8 +47,8 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     {
         while (_start < text.Length)
         {
-            var body = _start + LeadingCommentsAndSeparators().Match(text, _start).Length;
-            var end = text.AsSpan(body) is ['{', not '{', ..] ? EndOfFlow(body) : EndOfBlock(body);
+            var offset = _start + LeadingCommentsAndSeparators().Match(text, _start).Length;
+            var end = text.AsSpan(offset) is ['{', not '{', ..] ? EndOfFlowMapping(offset) : EndOfBlockMapping(offset);
             var part = text[_start..end];
             if (AttachedSeparator().Match(part) is { Success: true } dashes)
             {
@@ -63,10 +62,10 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
     }
 
     /// <summary>The end of a JSON object or YAML flow mapping. Braces in strings and comments do not count.</summary>
-    private int EndOfFlow(int body)
+    private int EndOfFlowMapping(int offset)
     {
         var depth = 0;
-        for (var token = BraceOrLiteral().Match(text, body); token.Success; token = token.NextMatch())
+        for (var token = BraceOrLiteral().Match(text, offset); token.Success; token = token.NextMatch())
         {
             if (token.Value == "{")
                 depth++;
@@ -76,11 +75,12 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         return text.Length;
     }
 
-    /// <summary>An object ends at a separator, or where a complete second one repeats its top-level keys.</summary>
-    private int EndOfBlock(int body)
+    /// <summary>The end of a block mapping: the next <c>---</c>, or the start of another object once this one has all
+    /// of its required top-level keys.</summary>
+    private int EndOfBlockMapping(int offset)
     {
-        var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, body).Value };
-        for (var next = PossibleObjectStart().Match(text, Math.Min(body + 1, text.Length)); next.Success;
+        var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, offset).Value };
+        for (var next = PossibleObjectStart().Match(text, Math.Min(offset + 1, text.Length)); next.Success;
             next = next.NextMatch())
         {
             if (next.Value == "---")
@@ -89,7 +89,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
                 && (keys.Contains("metadata") || keys.Contains("items"));
             if (isComplete && (next.Value == "{" || StartsObject(next.Index)))
             {
-                RefuseAttachedComment(next.Index);
+                RejectAttachedComment(next.Index);
                 return next.Index;
             }
             if (text[next.Index - 1] == '\n') // only a key that starts a line belongs to the current object
@@ -98,7 +98,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         return text.Length;
     }
 
-    /// <summary>The next three top-level keys are distinct and include <c>apiVersion</c>.</summary>
+    /// <summary>Assumes a new object if the next three top-level keys differ and include <c>apiVersion</c>.</summary>
     private bool StartsObject(int offset)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal) { KeyAtOffset().Match(text, offset).Value };
@@ -108,7 +108,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         return keys.Count == 3 && keys.Contains("apiVersion");
     }
 
-    private void RefuseAttachedComment(int end)
+    private void RejectAttachedComment(int end)
     {
         if (AttachedComment().Match(text[_start..end]) is { Success: true } comment)
             throw problems.Fatal(LocationOf(_start + comment.Index), "the # in this line may belong to the value, or "
@@ -140,7 +140,7 @@ internal sealed partial class ConcatenatedFiles(string text, ComposeFile file, P
         """, RegexOptions.Multiline | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex PossibleObjectStart();
 
-    /// <summary>Three dashes after the last value, after a separator, or after the five that end a PEM block.</summary>
+    /// <summary>A final <c>---</c> that is attached to a value, to a separator, or to the end of a PEM block.</summary>
     [GeneratedRegex(@"---(?=\n(?>\n|#.*)*\z)(?<=(?:[^-\s](?:-{5})?|(?:\A|\n)---)---)(?<!\n *#.*)")]
     private static partial Regex AttachedSeparator();
 

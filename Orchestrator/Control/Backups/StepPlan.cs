@@ -11,14 +11,14 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
 
     public ResticStreamRequest Request { get; } = request;
 
-    /// <summary>Set for the dump taken before a restore. It may fail: the data to replace is often damaged.</summary>
+    /// <summary>Set for the safety dump before a restore, which may fail because the data is often damaged.</summary>
     public BackupSettings? UndoSettings { get; init; }
 
     public ResticResult Result { get; set; } = new();
 }
 
-/// <summary>Plans the restic requests of one phase (a step) of a backup or restore job (a run). Volumes saved together
-/// form a group, with one run each. A copy is a volume's data on one node. Pure; one instance per attempt.</summary>
+/// <summary>Plans the restic requests for the current phase of a backup or restore. Volumes that are saved together
+/// form a group, with one <see cref="BackupRun"/> each. Pure; one instance per attempt.</summary>
 public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -26,10 +26,10 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     public static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(15);
 
-    /// <summary>Snapshots per <c>restic forget</c>. The next backup removes more.</summary>
+    /// <summary>The limit for one <c>restic forget</c>. Later backups remove the other expired snapshots.</summary>
     private const int MaxSnapshotsToForget = 500;
 
-    /// <summary>Shorter, because the volume's tasks are stopped meanwhile.</summary>
+    /// <summary>Shorter than <see cref="StallTimeout"/>, because the volume's tasks are stopped meanwhile.</summary>
     private static readonly TimeSpan StoppedStallTimeout = TimeSpan.FromMinutes(2);
 
     private readonly BackupCatalog _catalog = new(state);
@@ -42,19 +42,19 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <inheritdoc cref="Result"/>
     public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
-    /// <summary>The copy that the step reads or fills.</summary>
-    /// <exception cref="StorageException">the copy is no longer reserved for the run</exception>
+    /// <summary>The volume on the run's node that this phase reads from or restores into.</summary>
+    /// <exception cref="StorageException">the run no longer has the lock on that volume</exception>
     public Volume Copy => run.Replica is not null
         ? new ReplicaRun(state, run).RequireCopy()
-        : ReservedCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
+        : LockedVolume(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
 
     private bool HasFailed => Result.Error.Length > 0;
 
-    /// <summary>Lazy: each call must have its result before the next one is taken.</summary>
+    /// <summary>Evaluated lazily: the caller must set the result of each call before it requests the next.</summary>
     /// <exception cref="StorageException">the step cannot be executed</exception>
     public IEnumerable<StepCall> Calls() => (run.Phase switch
     {
-        BackupPhase.Preparing when run.IsRestore => ListGroup(ResticOperation.List).Concat(ListPartners()),
+        BackupPhase.Preparing when run.IsRestore => ListGroup(ResticOperation.List).Concat(ListRelatedVolumes()),
         BackupPhase.Preparing => ListGroup(ResticOperation.Prepare),
         BackupPhase.Pruning => Prune(),
         _ => Transfer(),
@@ -77,17 +77,17 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>Saves or restores the data. Loading a dump in place first dumps the current data, for undo.</summary>
+    /// <summary>Saves or restores the data. An in-place restore of a dump first takes a safety dump for undo.</summary>
     private IEnumerable<StepCall> Transfer()
     {
         var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
         var call = new StepCall(run.Settings.Repository, TransferRequest(operation, copy));
-        var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? UndoCall(copy!) : null;
+        var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? SafetyDumpCall(copy!) : null;
         if (undo is not null)
             yield return undo;
         yield return call;
-        Result = undo is null ? call.Result : WithUndo(call.Result, undo.Result);
+        Result = undo is null ? call.Result : WithUndoHint(call.Result, undo.Result);
     }
 
     /// <param name="copy">null if the run is for the cluster state instead of a volume</param>
@@ -100,12 +100,12 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
         };
-        if (operation == ResticOperation.BackUpStopped) // a precopy may have uploaded files while they were in use
+        if (operation == ResticOperation.BackUpStopped) // the first pass may have read files while tasks wrote to them
             return request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
         if (!run.IsRestore && copy is not null) // any other volume backup must detect wiped data
             return DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
-        if (operation == ResticOperation.CopyVolume) // a restore fills the new copy from the current one
-            return request with { Source = VolumeReference.To(ReservedCopy(item => item.IsActive)) };
+        if (operation == ResticOperation.CopyVolume) // the new volume starts with the files of the active one
+            return request with { Source = VolumeReference.To(LockedVolume(item => item.IsActive)) };
         return run.IsCluster ? request with { Tags = [.. request.Tags, .. ImageTags()] } : request;
     }
 
@@ -113,7 +113,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         ImageCatalog.CurrentImages(state).Select(SnapshotNames.ImageTag).Distinct();
 
     /// <returns>null if the volume has no dump command</returns>
-    private StepCall? UndoCall(Volume copy)
+    private StepCall? SafetyDumpCall(Volume copy)
     {
         if (_catalog.PolicyOf(run.Namespace, run.Volume) is not { Settings: { Command.IsEmpty: false } settings })
             return null;
@@ -124,7 +124,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return new StepCall(settings.Repository, request) { UndoSettings = settings };
     }
 
-    private static ResticResult WithUndo(ResticResult load, ResticResult saved)
+    private static ResticResult WithUndoHint(ResticResult load, ResticResult saved)
     {
         if (saved.Error.Length == 0)
             return load with { Note = $"to undo the restore, restore snapshot {saved.Snapshot[..8]}" };
@@ -132,12 +132,13 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return load with { Warning = load.Warning.Length > 0 ? $"{warning}; {load.Warning}" : warning };
     }
 
-    private Volume ReservedCopy(Func<Volume, bool> matches) => state.Volumes
+    private Volume LockedVolume(Func<Volume, bool> matches) => state.Volumes
         .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
         .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run) && matches(copy))
         ?? throw StorageException.Conflict("the volume was replaced meanwhile");
 
-    /// <summary>Sequential, because two concurrent initializations would damage a repository.</summary>
+    /// <summary>Lists the snapshots of each volume in the group. The calls are sequential, because two concurrent
+    /// initializations would damage a repository.</summary>
     private IEnumerable<StepCall> ListGroup(ResticOperation operation)
     {
         foreach (var member in _groupRuns)
@@ -159,23 +160,25 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    /// <summary>Lists the other volumes that were saved with these (partners). An error stays in the listing.</summary>
-    private IEnumerable<StepCall> ListPartners()
+    /// <summary>Lists the snapshots of volumes outside the group that were once saved together with its volumes. A
+    /// failure is stored in that volume's listing, and does not fail the phase.</summary>
+    private IEnumerable<StepCall> ListRelatedVolumes()
     {
-        var partners = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
+        var relatedVolumes = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
             .SelectMany(SnapshotNames.PartnersOf).Except(_listings.Select(listing => listing.Volume))
             .Take(RunGroups.MaxVolumes).ToArray();
         var policyRepo = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
-        foreach (var partner in partners)
+        foreach (var related in relatedVolumes)
         {
-            // The request's repository overrides the policy's, also for other volumes with the same repository.
-            var partnerRepo = _catalog.PolicyOf(run.Namespace, partner)?.Settings.Repository;
-            var repository = partnerRepo is null || partnerRepo.Location == policyRepo?.Location
+            // The run's repository overrides that of the policy. The override also applies to related
+            // volumes whose policies use the same repository.
+            var relatedRepo = _catalog.PolicyOf(run.Namespace, related)?.Settings.Repository;
+            var repository = relatedRepo is null || relatedRepo.Location == policyRepo?.Location
                 ? run.Settings.Repository
-                : partnerRepo;
-            var call = new StepCall(repository, Request(ResticOperation.List, partner));
+                : relatedRepo;
+            var call = new StepCall(repository, Request(ResticOperation.List, related));
             yield return call;
-            _listings.Add(new(partner, repository, call.Result));
+            _listings.Add(new(related, repository, call.Result));
         }
     }
 
@@ -183,9 +186,9 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     {
         if (!_groupRuns.All(member => BackupPlanner.MayPrune(state, member)))
             throw StorageException.Conflict("a restore is reading the repository");
-        // Snapshots are listed only to apply a retention, or to detect that a volume has become empty.
+        // Snapshots are listed only to apply a retention policy, or to detect that a volume has become empty.
         if (_groupRuns.Any(member => !member.Settings.Retention.KeepsAll || member.BytesDone == 0))
-            foreach (var call in ListGroup(ResticOperation.List).Concat(ListPartners()))
+            foreach (var call in ListGroup(ResticOperation.List).Concat(ListRelatedVolumes()))
                 yield return call;
         var history = new SnapshotHistory(state, run.Namespace, _listings);
         var retention = new SnapshotRetention(history, volume => SettingsOf(volume)?.Retention, run.PhaseStartedAt);
@@ -226,7 +229,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxSnapshotsToForget).Select(item => item.Id)] };
-        // Version 0.3 only has restic's own retention, which ignores groups, wiped volumes and the minimum age.
+        // A version 0.3 agent supports only restic's retention, which ignores groups, wiped volumes and minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         return request;

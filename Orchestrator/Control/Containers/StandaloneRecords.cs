@@ -10,11 +10,11 @@ public sealed record ObservedContainer(
 /// no container ID is a reservation: it holds the name and resources while the container is created. Pure.</summary>
 public static class StandaloneRecords
 {
-    /// <summary>After this time, a reservation without a container was abandoned by its manager.</summary>
+    /// <summary>A reservation that has no container after this time counts as abandoned by its manager.</summary>
     public static readonly TimeSpan ReservationLifetime = TimeSpan.FromMinutes(2);
 
-    /// <param name="state">read before the listing, so that it has no container that the listing could miss</param>
-    /// <returns>independent changes: the Raft log rejects those whose record is newer</returns>
+    /// <param name="state">must be read before the listing, or a newly created container would seem removed</param>
+    /// <returns>changes to commit separately; each is rejected if its record has been modified since</returns>
     public static IEnumerable<Change> Decide(
         StateSnapshot state, NodeId node, IReadOnlyList<ObservedContainer> listed, DateTimeOffset now)
     {

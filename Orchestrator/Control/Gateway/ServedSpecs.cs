@@ -25,10 +25,9 @@ public static class ServedSpecs
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
 
-    /// <summary>
-    /// The newest spec with this revision's task template: a change of options alone applies to running tasks at once.
-    /// A spec without domains is skipped, because its tasks may still serve earlier routes.
-    /// </summary>
+    /// <summary>The newest spec that has this revision's task template. It applies to that revision's tasks, because an
+    /// update that changes only options takes effect without replacing them. Specs without domains are skipped if
+    /// possible, because the tasks may still serve the earlier routes.</summary>
     public static ServiceSpec NewestSpecOf(StateSnapshot state, ServiceId service, ulong revision)
     {
         var original = state.Revision(service, revision)!.Spec;
@@ -50,7 +49,7 @@ public static class ServedSpecs
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
             && state.Revision(service.Id, from) is not null && !HasServingCurrentTask(state, service))
             revisions.Add(from);
-        if (service.FormerRoutes is null) // otherwise the current tasks still serve routes that are moving away
+        if (service.FormerRoutes is null) // otherwise its tasks still serve routes that another service is taking over
             revisions.Remove(service.TemplateRevision);
         return revisions.OrderDescending();
     }

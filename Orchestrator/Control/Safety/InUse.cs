@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Safety;
 /// <see cref="SpecsOf"/> refers to it (<see cref="SpecReferences"/>), whether or not a task runs. Pure; one instance
 /// for each decision.
 /// </summary>
-/// <param name="state">a namespace's view finds only that namespace's users</param>
+/// <param name="state">if it is scoped to a namespace, only references from that namespace are found</param>
 public sealed class InUse(StateSnapshot state)
 {
     public VolumeNeeds Volumes => field ??= new(state, Specs);
@@ -27,10 +27,8 @@ public sealed class InUse(StateSnapshot state)
             .Union(state.NetworksOf(use.Spec).Select(x => x.Key))
         select (network, use.Service)).ToLookup(use => use.network, use => use.Service);
 
-    /// <summary>
-    /// The specs from which a task may start without a further request: the current one, the one that an unfinished
-    /// update falls back to, and those of open job runs and of tasks that are not replaced yet.
-    /// </summary>
+    /// <summary>The specs from which a task may start without any user action: the current spec, the rollback target of
+    /// an unfinished update, and the specs of unfinished job runs and of tasks that are not replaced yet.</summary>
     public static IEnumerable<ServiceSpec> SpecsOf(StateSnapshot state, Service service)
     {
         if (service.Revision == 1)
@@ -82,10 +80,8 @@ public sealed class InUse(StateSnapshot state)
     public IEnumerable<UsedImage> Images() => Specs.SelectMany(use => ImagesOf(use.Spec, isForRollback: false))
         .Concat(RetainedSpecs().SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
 
-    /// <summary>
-    /// Garbage collection spares these versions, so that every kept revision of a service or stack can be rolled back
-    /// to. They include those of the specs in use, whose revisions never expire.
-    /// </summary>
+    /// <summary>The secret and config versions that garbage collection must keep, so that a rollback to any retained
+    /// service or stack revision works. This covers the specs in use too, as their revisions never expire.</summary>
     /// <param name="expiring">revisions that the same transaction deletes</param>
     public IEnumerable<FileId> RetainedFiles(IEnumerable<IStoreObject> expiring)
     {
@@ -100,7 +96,8 @@ public sealed class InUse(StateSnapshot state)
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
         .Concat(revision.Services.SelectMany(x => SpecReferences.FilesOf(x.Spec)).Select(file => file.Id));
 
-    /// <summary>Only a user starts such a service again. Idle and scheduled services start by themselves.</summary>
+    /// <summary>Whether the service has 0 replicas and only a user can start it again. Idle autoscaled services and
+    /// scheduled jobs start automatically, so they do not count.</summary>
     public static bool IsScaledToZero(StateSnapshot state, Service service) =>
         service.Spec.Mode is { IsJob: false, IsPerNode: false, Replicas: 0 } && state.PolicyOf(service) is null;
 
@@ -113,7 +110,7 @@ public sealed class InUse(StateSnapshot state)
             Image = image, Service = Namespaces.Qualify(spec.Namespace, spec.Name), IsForRollback = isForRollback,
         });
 
-    /// <summary>A name always means the current version of a secret.</summary>
+    /// <summary>A reference by name always resolves to the current version of a secret.</summary>
     private static bool IsNamed(TaskFile file, string ns, IEnumerable<string> secrets) =>
         file is Secret { IsReplaced: false } && file.Namespace == ns
         && secrets.Contains(file.Name, StringComparer.OrdinalIgnoreCase);

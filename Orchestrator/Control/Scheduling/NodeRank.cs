@@ -2,9 +2,9 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>A node's score, cached for all tasks with the same requirements. Lower is better, field by field.</summary>
 /// <param name="SoftViolations">the number of violated soft constraints</param>
-/// <param name="Share">millionths of the requested resources (CPU, memory) reserved after placement, summed; negative
-/// for binpack; for the usage strategy, the node's load after placement</param>
-/// <param name="Tasks">negative for binpack</param>
+/// <param name="Share">the fractions of the node's CPU and memory that are reserved after placement, summed, in
+/// millionths. Negated for the binpack strategy. For the usage strategy, the node's load after placement.</param>
+/// <param name="Tasks">the number of tasks on the node; negated for the binpack strategy</param>
 internal readonly record struct NodeRank(int SoftViolations, long Share, int Tasks, ulong TieBreaker)
     : IComparable<NodeRank>
 {
@@ -36,7 +36,7 @@ internal readonly record struct NodeRank(int SoftViolations, long Share, int Tas
     private static long ShareAfter(SchedulingRequest request, Candidate candidate) =>
         request.ReservesNothing ? 0 : CpuAfter(request, candidate) + MemoryAfter(request, candidate);
 
-    /// <summary>Millionths reserved after placement; 0 if the resource is not requested.</summary>
+    /// <summary>The reserved fraction after placement, in millionths; 0 if the task does not request any.</summary>
     public static long CpuAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
         request.NanoCpus, candidate.Usage.NanoCpus, candidate.Capacity.NanoCpus);
 
@@ -72,7 +72,6 @@ internal readonly record struct GroupRank(int Failures, int SoftViolations, int 
 }
 
 /// <summary>The rank of a branch: the nodes with one label value of a spread preference, such as a zone.</summary>
-/// <param name="Best">the rank of its best node</param>
 /// <param name="Tasks">the service's task count in the branch</param>
 internal readonly record struct BranchRank(GroupRank Best, int Tasks) : IComparable<BranchRank>
 {

@@ -4,13 +4,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Repairs the volume table after a cluster restore, from the volumes that one node reports. Pure; single use.
-/// A "row" is in the table. A "copy" is the node's data, described by an identity file that may be newer than the row.
-/// Tasks mount the current (active) copy; a stale one was replaced by its successor. The highest generation (the time
-/// of that change) wins, so nodes may reconnect in any order. A bound copy serves all tasks, like a bound local
-/// PersistentVolume; a per-node copy serves only its slots (replicas, such as <c>db.1</c>).
-/// </summary>
+/// <summary>Repairs the volume table after a cluster restore by merging the volumes that one node reports. A volume
+/// can have a copy of its data on several nodes, and the table has one row per copy. Pure; single use.</summary>
+/// <remarks>Tasks mount the active copy. A move, restore or failover activates a successor and marks the old copy as
+/// stale. A copy's generation is the time of its last such change. The node stores this metadata in an identity file,
+/// which may be newer than the restored row. The highest generation wins, so nodes may reconnect in any order.
+/// A bound copy serves all tasks, like a bound local PersistentVolume. A per-node copy serves only the replicas that
+/// are listed in its slots, such as <c>db.1</c>.</remarks>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
     private readonly VolumeDraft _table = new(state, now);
@@ -24,7 +24,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     public ImmutableArray<Change> Decide()
     {
-        // Current copies come first, because a stale one becomes active if its name has no other complete row yet.
+        // Merge active copies first, because MergeStale activates a stale copy if the volume has no complete row yet.
         var reported = node.Description.Volumes!.Volumes
             .Where(volume => volume is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
             .OrderBy(volume => volume.Identity!.IsStale).ThenByDescending(volume => volume.Identity!.Generation);
@@ -34,16 +34,14 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             if (MayBeFromTestRestore(volume.Identity!))
                 copy = copy with { IsStale = true, Slots = [] };
             else if (volume.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
-                RecordSuccessor(successor.ToIdentity(copy.Name));
-            Record(copy);
+                MergeSuccessor(successor.ToIdentity(copy.Name));
+            Merge(copy);
         }
         return [.. _table.Changes, .. _evictions.Values];
     }
 
-    /// <summary>
-    /// Another restore (fork) of this cluster, such as a test, wrote the copy on a host that was not yet one of this
-    /// cluster's nodes. Its high generation proves nothing, so only a user may make it current.
-    /// </summary>
+    /// <summary>Whether another restore of this cluster, such as a test, wrote the copy before its host joined this
+    /// cluster. The copy's generation cannot be trusted then, so only a user may activate the copy.</summary>
     private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.Fork is { } fork
         && !state.Cluster!.Forks.Any(known => known.Id == fork) && !WasClusterMemberAt(identity.Generation);
 
@@ -65,59 +63,60 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private bool IsBeingRemoved(Volume copy) =>
         _table.CopiesOf(copy.Name).Any(row => row.Key == copy.Key && row.Removal.Length > 0);
 
-    /// <summary>Covers a move or restore whose target node had not stored the switch when the state was lost.</summary>
-    private void RecordSuccessor(VolumeIdentity successor)
+    /// <summary>Merges the successor that a stale copy names. If the cluster state was lost just after the cutover of a
+    /// move or restore, the successor's own node may not have updated its identity file yet.</summary>
+    private void MergeSuccessor(VolumeIdentity successor)
     {
         foreach (var host in state.Nodes.Values.Where(HasReportedVolumes))
             foreach (var volume in host.Description.Volumes!.Volumes)
                 if (volume.IsLocal && volume.Id == successor.Id
                     && (volume.Identity?.Generation ?? 0) < successor.Generation)
-                    Record(ReportedCopy(host, volume, successor));
+                    Merge(ReportedCopy(host, volume, successor));
     }
 
-    private void Record(Volume copy)
+    private void Merge(Volume copy)
     {
         if (Tombstones.NewerThan(_table, copy) is { } tombstone)
-            RecordRemoved(copy, tombstone);
+            MergeRemoved(copy, tombstone);
         else if (copy.IsStale)
-            RecordStale(copy);
+            MergeStale(copy);
         else
-            RecordCurrent(copy);
+            MergeActive(copy);
     }
 
-    /// <summary>The volume was deleted while the copy was unknown, so its node is told to delete it too.</summary>
-    private void RecordRemoved(Volume copy, Volume tombstone)
+    /// <summary>The volume was deleted while this copy was missing from the table. Requests its deletion too.</summary>
+    private void MergeRemoved(Volume copy, Volume tombstone)
     {
         var existing = _table.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
         if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
+        // Keep a pending removal unless it is older than the copy, in which case the node would reject it.
         if (existing is { Removal.Length: > 0 } && existing.Generation >= copy.Generation)
-            return; // already requested; the node would reject a removal older than the copy, so that one is replaced
+            return;
         _table.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
         });
     }
 
-    /// <summary>
-    /// Without an active row, tasks would start empty. So a superseded copy stays active until its successor is
-    /// reported, and its node refuses to mount it (<see cref="VolumeReference.IsSuperseded"/>).
-    /// </summary>
-    private void RecordStale(Volume copy)
+    /// <summary>Without an active row, tasks would start with an empty volume. To prevent that, a stale copy is stored
+    /// as active until its successor is reported. Its node refuses to mount it in the meantime
+    /// (<see cref="VolumeReference.IsSuperseded"/>).</summary>
+    private void MergeStale(Volume copy)
     {
-        var known = _table.CopiesOf(copy.Name);
-        if (known.Any(row => IsSameCopy(row, copy)))
+        var rows = _table.CopiesOf(copy.Name);
+        if (rows.Any(row => IsSameCopy(row, copy)))
             return;
-        if (!copy.IsIncomplete && known.All(row => row.IsIncomplete))
+        if (!copy.IsIncomplete && rows.All(row => row.IsIncomplete))
             _table.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 }); // any successor wins
         else
             _table.PutKeepingGeneration(copy);
     }
 
     /// <summary>Activates the copy in place of the rows that conflict with it, unless the table is newer.</summary>
-    private void RecordCurrent(Volume copy)
+    private void MergeActive(Volume copy)
     {
-        var conflicting = _table.CopiesOf(copy.Name).Where(row => IsSameCopy(row, copy) || Competes(row, copy))
+        var conflicting = _table.CopiesOf(copy.Name).Where(row => IsSameCopy(row, copy) || ConflictsWith(row, copy))
             .ToArray();
         var isTableNewer = conflicting.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
         var hasActiveRow = Array.Exists(conflicting, row => row.IsActive);
@@ -137,32 +136,31 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         });
     }
 
-    /// <summary>A removal in a restored state may be that of an older volume with the same name.</summary>
+    /// <summary>Compares IDs, because a restored removal may belong to an older volume with the same name.</summary>
     private bool IsRemovalOf(Volume row, Volume copy) =>
         row.Removal.Length > 0 && (row.Id == copy.Id || state.Format < Formats.Version05);
 
-    /// <summary>
-    /// Whether <c>volume reset</c> made a row stale after the copy became current. Rows that were recorded as stale do
-    /// not count: the source of a failover becomes stale after its successor became current.
-    /// </summary>
+    /// <summary>Whether <c>volume reset</c> marked a row as stale after the copy became active. Rows that were already
+    /// stale when they were added are ignored: a failover also marks the old copy as stale after it has activated
+    /// the new one, and that is not a reset.</summary>
     private bool WasResetAfter(Volume copy) => copy.IsBound && _table.CopiesOf(copy.Name).Any(row =>
         row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
         && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale while in the table
 
-    /// <summary>Retires a row that lost to the copy, and evicts the tasks that use outdated data.</summary>
+    /// <summary>Replaces a conflicting row with the newer copy, and evicts the tasks that use outdated data.</summary>
     /// <returns>the slots that the copy takes over</returns>
     private ImmutableArray<string> Supersede(Volume row, Volume copy)
     {
-        var users = VolumeHolds.UsersOf(state, row);
-        // Only some replicas have failed over, to other data (another lineage): the row keeps the remaining slots.
+        var mountingTasks = VolumeHolds.UsersOf(state, row);
+        // Only some replicas have failed over to a copy with different data, so the row keeps its other slots.
         if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.Lineage != copy.Lineage)
         {
-            Evict(users.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
+            Evict(mountingTasks.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
             _table.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });
             return [];
         }
         if (row.Key != copy.Key || row.Id != copy.Id) // with the same key and id, the tasks already use this data
-            Evict(users, copy);
+            Evict(mountingTasks, copy);
         if (!IsSameCopy(row, copy))
             _table.PutKeepingGeneration(row with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
         else if (row.Key != copy.Key)
@@ -180,8 +178,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private static bool IsSameCopy(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
 
-    /// <summary>At most one of the two can be current.</summary>
-    private static bool Competes(Volume row, Volume copy) =>
+    /// <summary>Whether the row and the copy cannot both be active.</summary>
+    private static bool ConflictsWith(Volume row, Volume copy) =>
         row.IsActive && (row.NodeId == copy.NodeId || ServeSameTask(row, copy));
 
     private static bool ServeSameTask(Volume row, Volume copy) =>

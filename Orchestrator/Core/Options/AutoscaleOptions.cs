@@ -3,7 +3,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The <see cref="ServiceOptions"/> for autoscaling.</summary>
 public static class AutoscaleOptions
 {
     private const int MaxQueryLength = 4096;

@@ -2,7 +2,6 @@ using System.Text.Json;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The value types of <see cref="ProbeOptions"/>.</summary>
 public static class ProbeSyntax
 {
     private const int MaxHeaders = 64;

@@ -5,16 +5,15 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// The phases of a CA rotation: all nodes trust the new CA, then all get its certificates, then the old CA is dropped.
-/// Down nodes catch up later (<see cref="CaCatchUp"/>) by the successions: each new CA, signed by its predecessor.
-/// </summary>
+/// <summary>Rotates the cluster's CA in three phases: all nodes trust the new CA, all nodes get certificates from it,
+/// and the old CA is dropped. The cluster also stores each new CA certificate with a signature by the previous CA, as
+/// a "succession". A node that was down verifies that chain to catch up (<see cref="CaCatchUp"/>).</summary>
 public static class CaRotations
 {
     /// <summary>A node can catch up after missing this many rotations.</summary>
     public const int KeptSuccessions = 16;
 
-    /// <summary>The old join tokens may have been stolen with the old key.</summary>
+    /// <summary>Joins are rejected because the old join tokens may have been stolen along with the old key.</summary>
     public const string JoinRefusal = "the cluster's CA is being rotated, and no host can join until that is complete: "
         + "then get the new token with `swarmnet join-token`";
 
@@ -54,7 +53,7 @@ public static class CaRotations
     /// <summary>Begins a rotation to a generated CA; null unless the current one is about to expire.</summary>
     public static Cluster? BeginIfExpiring(Cluster cluster, DateTimeOffset now, IdSource ids)
     {
-        // A time after the expiry is more likely a wrong clock, which would create a CA that is not valid yet.
+        // If the CA seems to have expired already, the clock is probably wrong, and a new CA would not be valid yet.
         if (cluster.Rotation is not null || ExpiryOf(cluster) is not { } end || now < end - RenewalPeriod || now > end)
             return null;
         using var next = CertificateAuthority.Create(now);
@@ -99,7 +98,7 @@ public static class CaRotations
     /// <summary>The trust settings to send to a node; null if it needs none. Pure.</summary>
     public static TrustSettings? SettingsOf(Cluster? cluster, Node? node, int nodeCount)
     {
-        // Without a succession, a node trusts a second CA only after the restore of an earlier backup.
+        // If there was no rotation, a node has a second trusted CA only if the cluster was restored from an old backup.
         if (cluster is null || (cluster.Successions.IsEmpty && node?.Tls is not { Roots.Length: > 1 }))
             return null;
         var roots = RootsOf(cluster);
@@ -111,10 +110,8 @@ public static class CaRotations
         };
     }
 
-    /// <summary>
-    /// A new identity for a manager that signs its own certificate. It uses the newest CA: a node that is behind can
-    /// verify the succession, but a node that is ahead would reject the old CA.
-    /// </summary>
+    /// <summary>Issues a manager's own certificate from the newest CA. A node that does not trust that CA yet can
+    /// verify it by the previous CA's signature, but a node that finished the rotation rejects the old CA.</summary>
     /// <exception cref="InvalidDataException">the stored certificate or key is malformed</exception>
     public static NodeIdentity SelfIssue(Cluster cluster, PeerIdentity manager, DateTimeOffset now)
     {

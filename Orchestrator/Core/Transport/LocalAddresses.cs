@@ -37,7 +37,6 @@ public static class LocalAddresses
         return own.Any(ownAddress => Unwrap(ownAddress).Equals(target)) ? "a manager's own address" : null;
     }
 
-    /// <summary>Extracts the IPv4 address from an IPv4-mapped or NAT64 address.</summary>
     private static IPAddress Unwrap(IPAddress address)
     {
         if (address.IsIPv4MappedToIPv6)

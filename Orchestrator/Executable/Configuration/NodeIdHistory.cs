@@ -2,7 +2,8 @@ using System.Text;
 
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>This host's node ids, kept after a leave to tell a rejoin from a reinstall with the same name.</summary>
+/// <summary>Stores this host's node IDs, even after it leaves the cluster. They distinguish a host that rejoins from a
+/// reinstalled host with the same name.</summary>
 internal static class NodeIdHistory
 {
     private const int MaxFormerIds = 8;

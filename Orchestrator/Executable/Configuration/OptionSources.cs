@@ -4,7 +4,6 @@ namespace Orchestrator.Executable.Configuration;
 
 /// <summary>Settings by precedence: flags over <c>SWARMNET_*</c> environment over the configuration file.</summary>
 /// <param name="Flags">values given on the command line, by name without dashes</param>
-/// <param name="Environment">looks up an environment variable</param>
 /// <param name="File">the configuration file's values, by the same names</param>
 public sealed record OptionSources(
     IReadOnlyDictionary<string, string[]> Flags,

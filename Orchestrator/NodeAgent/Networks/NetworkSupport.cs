@@ -33,7 +33,6 @@ internal static class NetworkSupport
         }
     }
 
-    /// <returns>empty if the daemon is root and all programs exist</returns>
     internal static string CheckPrerequisites(bool isRoot, Func<string, bool> has)
     {
         if (!isRoot)

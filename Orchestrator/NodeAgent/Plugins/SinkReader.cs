@@ -4,11 +4,10 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>
-/// Copies one container's log into the queue of a log sink (a plugin that ships logs). A full queue pauses only this
-/// reader, never the task: the runtime's log files are the buffer. A reader that was paused for long is "late": log
-/// rotation may have overtaken it, so it reopens the log at its saved position to detect lost lines (a gap).
-/// </summary>
+/// <summary>Copies one container's log into the queue of a log shipping plugin. A full queue blocks only this reader
+/// and never the task, because the runtime's log files act as the buffer.</summary>
+/// <remarks>While a reader lags, log rotation may delete lines that it has not read. A lagging reader therefore reopens
+/// the log at its saved position, and reports a gap if that position no longer exists.</remarks>
 internal sealed class SinkReader(
     SinkContainer saved, IContainerRuntime runtime, SinkProgress progress, ChannelWriter<SinkEntry> queue,
     TimeProvider clock)
@@ -17,24 +16,25 @@ internal sealed class SinkReader(
     private static readonly TimeSpan UnreadableLogDelay = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan InspectTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>A reader that has waited longer than this for the queue is late.</summary>
+    /// <summary>A reader counts as lagging once the full queue has blocked it for longer than this.</summary>
     private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
 
-    /// <summary>A late reader that gets no line for this long has reached the end of its open files.</summary>
+    /// <summary>A lagging reader that gets no line for this long has reached the end of its open files.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(500);
 
     private SinkContainer _container = saved;
     private bool _wasRunningAtOpen;
 
-    /// <summary>The position of the runtime's last system message, to skip its repetition after a reopen.</summary>
-    private SinkContainer? _atSystemMessage;
+    /// <summary>The read position at the runtime's last system message. The runtime repeats that message after a
+    /// reopen, and the repetition is skipped.</summary>
+    private SinkContainer? _lastSystemCursor;
 
-    private enum ReadEnd
+    private enum ReadOutcome
     {
         Complete,
 
-        /// <summary>The end of the open files, which may not have been the end of the log.</summary>
-        Late,
+        /// <summary>The reader reached the end of its open files, but rotation may have created newer ones.</summary>
+        Lagging,
         Reopen,
     }
 
@@ -76,17 +76,17 @@ internal sealed class SinkReader(
         _wasRunningAtOpen = container?.State == ContainerState.Running;
         if (container is null)
             return await FinishRemovedAsync(ct);
-        var end = container.State == ContainerState.Created ? ReadEnd.Complete : await ReadAsync(container, ct);
-        if (end == ReadEnd.Reopen)
+        var outcome = container.State == ContainerState.Created ? ReadOutcome.Complete : await ReadAsync(container, ct);
+        if (outcome == ReadOutcome.Reopen)
             return false;
         if (await InspectAsync(ct) is not { } current)
         {
-            if (end == ReadEnd.Complete)
+            if (outcome == ReadOutcome.Complete)
                 await SetCompleteAsync(true, ct);
             return await FinishRemovedAsync(ct);
         }
-        // A log that was opened before the exit may have gained files that a late reader has not seen.
-        if (end == ReadEnd.Late && _wasRunningAtOpen)
+        // If the container was running when the log was opened, a lagging reader may have missed newer log files.
+        if (outcome == ReadOutcome.Lagging && _wasRunningAtOpen)
             return false;
         await SetCompleteAsync(true, ct);
         return current.State != ContainerState.Running;
@@ -98,8 +98,9 @@ internal sealed class SinkReader(
         return IsRemoved = true;
     }
 
-    /// <summary>A late reader reopens the log once idle: by the next line, the container may be gone.</summary>
-    private async Task<ReadEnd> ReadAsync(ContainerObservation container, CancellationToken ct)
+    /// <summary>Requests a reopen as soon as a lagging reader becomes idle. If the reader waited for the next line, the
+    /// container might be removed before the log can be reopened.</summary>
+    private async Task<ReadOutcome> ReadAsync(ContainerObservation container, CancellationToken ct)
     {
         using var idle = new CancellationTokenSource(Timeout.InfiniteTimeSpan, clock);
         try
@@ -108,22 +109,22 @@ internal sealed class SinkReader(
         }
         catch (OperationCanceledException) when (idle.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            return ReadEnd.Reopen;
+            return ReadOutcome.Reopen;
         }
     }
 
-    /// <summary>Queues each line after the saved position, and tracks how long the full queue has paused it.</summary>
-    private async Task<ReadEnd> CopyAsync(
+    /// <summary>Queues each line after the saved position, and tracks how long the full queue has blocked it.</summary>
+    private async Task<ReadOutcome> CopyAsync(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
         var (resumption, joiner) = (new LogResumption(_container.Position), new CharacterJoiner());
         var isRemoved = false;
         var options = new LogOptions { Follow = true, Since = resumption.Since };
-        var opened = clock.GetUtcNow();
-        var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
-        // Opening scans the log. Counting that time keeps a large log from being scanned continually.
-        bool IsLate() => paused > MaxLag + openingTime;
+        var openedAt = clock.GetUtcNow();
+        var (blockedTime, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
+        // Opening scans the whole log. Adding that time to the limit keeps a large log from being reopened constantly.
+        bool IsLagging() => blockedTime > MaxLag + openingTime;
         await foreach (var piece in runtime.LogsAsync(container, options, linked.Token))
         {
             idle.CancelAfter(Timeout.InfiniteTimeSpan);
@@ -131,16 +132,16 @@ internal sealed class SinkReader(
             if (line.Stream == LogStream.System)
             {
                 if (!resumption.IsSeeking && IsNewSystemMessage)
-                    await queue.WriteAsync(new SinkEntry(_atSystemMessage = _container, line), ct);
+                    await queue.WriteAsync(new SinkEntry(_lastSystemCursor = _container, line), ct);
                 continue;
             }
-            openingTime ??= clock.GetUtcNow() - opened;
-            // Docker silently skips files that were created and rotated during a pause. Reopening detects that.
-            if (IsLate() && line.Timestamp > opened && !isRemoved)
+            openingTime ??= clock.GetUtcNow() - openedAt;
+            // Docker silently skips files that were created and rotated away during the lag. Reopening detects that.
+            if (IsLagging() && line.Timestamp > openedAt && !isRemoved)
             {
                 if (await InspectAsync(ct) is not null)
-                    return ReadEnd.Reopen;
-                isRemoved = true; // the open files are all that is left
+                    return ReadOutcome.Reopen;
+                isRemoved = true; // the log cannot be reopened, so continue with the files that are still open
             }
             if (_wasRunningAtOpen)
                 await SetCompleteAsync(false, ct);
@@ -148,14 +149,14 @@ internal sealed class SinkReader(
                 continue;
             var waited = await QueueLineAsync(line, position, followsGap, ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
-            paused = isCaughtUp ? TimeSpan.Zero : paused + waited;
-            if (IsLate() && _wasRunningAtOpen && !isRemoved)
+            blockedTime = isCaughtUp ? TimeSpan.Zero : blockedTime + waited;
+            if (IsLagging() && _wasRunningAtOpen && !isRemoved)
                 idle.CancelAfter(IdleTimeout);
         }
-        return isRemoved || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
+        return isRemoved || IsLagging() ? ReadOutcome.Lagging : ReadOutcome.Complete;
     }
 
-    private bool IsNewSystemMessage => _atSystemMessage is null || _atSystemMessage.Position != _container.Position;
+    private bool IsNewSystemMessage => _lastSystemCursor is null || _lastSystemCursor.Position != _container.Position;
 
     /// <returns>how long the line waited for space in the queue</returns>
     private async ValueTask<TimeSpan> QueueLineAsync(
@@ -163,7 +164,7 @@ internal sealed class SinkReader(
     {
         if (followsGap)
             await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
-        // The start is recorded even while the sink is down, so that a rotation is detected after a restart.
+        // Save the first position even if the plugin is down, so that a rotation is detected after a daemon restart.
         if (_container.Position is null)
             progress.Put(_container with { Position = position with { Number = 0 } }); // just before this line
         _container = _container with { Position = position, IsComplete = false };

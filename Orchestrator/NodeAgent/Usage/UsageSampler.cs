@@ -38,7 +38,6 @@ internal sealed partial class UsageSampler
         _log = agent.Loggers.For("Agents.Sampling.UsageSampler");
     }
 
-    /// <summary>Called when <see cref="Latest"/> is new.</summary>
     public required Action Sampled { private get; init; }
 
     /// <summary>Called with the reason when memory pressure begins, and with an empty text when it ends.</summary>

@@ -10,7 +10,6 @@ internal readonly record struct LogEntry(ulong Index, ulong Term, EntryKind Kind
 /// <summary>The payload type. The numbers are stored and sent, and must never change.</summary>
 internal enum EntryKind : byte
 {
-    /// <summary>A command for the state machine.</summary>
     Command = 1,
 
     /// <summary>The no-op entry with which a leader begins its term.</summary>

@@ -20,7 +20,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
     public ulong Removable => Indexes() is [.., var older, _] ? older : 0;
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
-    /// <param name="initial">assumed for format 1; snapshots of another incarnation (Raft group) are ignored</param>
+    /// <param name="initial">the membership for format 1 files; snapshots of other Raft groups are ignored</param>
     internal LoadedSnapshot Load(Membership initial)
     {
         var damaged = ImmutableArray.CreateBuilder<ulong>();
@@ -46,7 +46,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
             env.Disk.FlushDirectory(env.Directory);
     }
 
-    /// <summary>Deletes superseded snapshots whose key is gone, which a power cut could leave up to v0.2.</summary>
+    /// <summary>Deletes old snapshots whose encryption key is gone. Up to v0.2, a power cut could leave them.</summary>
     public void DropKeyless()
     {
         var older = Indexes().Where(index => index < Newest).Select(index => DataFiles.Snapshot(env.Directory, index));
@@ -57,7 +57,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
         }
     }
 
-    /// <summary>Deletes snapshots of another incarnation, left by an interrupted or finished forced recovery.</summary>
+    /// <summary>Deletes the snapshots of another Raft group, left by a complete or partial forced recovery.</summary>
     public void DropOtherGroups(Membership initial)
     {
         foreach (var index in Indexes().Where(index => IsOfOtherGroup(index, initial)))

@@ -3,11 +3,10 @@ using Orchestrator.Client.Commands.Imports.Planning;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>
-/// Lets one command at a time move a service from Docker Swarm. A command claims it by storing an owner ID in a label
-/// (<see cref="CutoverRecord"/>): the service version that it planned for. A newer command takes over, and the older
-/// one fails at its next step, so a killed command leaves no lock. Swarm's version check makes each step atomic.
-/// </summary>
+/// <summary>Ensures that only one command at a time migrates a service from Docker Swarm. A command claims the service
+/// by storing a fencing token in its <see cref="CutoverRecord"/> label. The token is the service version that the
+/// command read while planning. A newer command can take over, which makes the older one fail at its next step. A
+/// killed command therefore leaves no stale lock. Swarm's version check makes each step atomic.</summary>
 internal static class CutoverClaim
 {
     /// <summary>Applies a command's first change to a service. Fails if the service changed after planning.</summary>

@@ -21,8 +21,7 @@ internal static class VersionCommand
             run.Out.WriteLine($"Client: swarmnet {ClientVersion}");
         try
         {
-            var server = await run.Api.GetVersionAsync(ct);
-            Write(run, server, format);
+            Write(run, await run.Api.GetVersionAsync(ct), format);
             return ExitCode.Ok;
         }
         catch (CliException e) when (e.ExitCode == ExitCode.Unreachable && string.IsNullOrEmpty(format))

@@ -13,7 +13,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal static class BuildNames
 {
-    /// <returns>their names in the cluster, by their names in the file</returns>
+    /// <returns>the private name of each such image, keyed by the image's name in the Compose file</returns>
     public static async Task<Dictionary<string, string>> ChooseAsync(
         Invocation run, StackPlan plan, CancellationToken ct)
     {
@@ -43,16 +43,15 @@ internal static class BuildNames
             var buildsPrivately = BuildsPrivately(caller, defaultNames.Contains(ImageName.NamesOf(image)[^1]));
             if (builtNow.Contains(image))
                 return buildsPrivately;
-            // An earlier build may be another stack's, and must never replace an image that this stack pulls.
+            // An image that was pushed earlier may be another stack's build. It must not replace an image to be pulled.
             return (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
                 && plan.BuildableImages.Contains(image) && !IsDeployed(image);
         }
     }
 
-    /// <summary>
-    /// A deployer always builds privately. An administrator ("create image") does so only for a default name outside
-    /// the default namespace, because scripts and other stacks refer to those builds by the names in the file.
-    /// </summary>
+    /// <summary>A user with the deployer role always builds under a private name. An administrator, who has the
+    /// "create image" permission, does so only for default image names outside the default namespace. Scripts and other
+    /// stacks refer to an administrator's other builds by the names in the Compose file.</summary>
     /// <param name="hasDefaultName">the image has the default name, <c>STACK_SERVICE:latest</c></param>
     private static bool BuildsPrivately(IdentityDto caller, bool hasDefaultName)
     {

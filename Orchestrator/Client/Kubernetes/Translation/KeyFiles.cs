@@ -98,8 +98,7 @@ internal sealed class KeyFiles
     /// <summary>A config for a file of the downward API.</summary>
     public KeyFile AddTemplate(Workload workload, string key, string template, Field source)
     {
-        var owner = $"{workload.ServiceName}.pod";
-        var file = new KeyFile(ConfigMap, ObjectNames.OfFile(owner, key));
+        var file = new KeyFile(ConfigMap, ObjectNames.OfFile($"{workload.ServiceName}.pod", key));
         var request = SpecOf(file, workload.Source, Encoding.UTF8.GetBytes(template));
         request.Templating = new DriverDto { Name = "golang" };
         _planned[file] = new PlannedFile(file.Name, request, source.Location);

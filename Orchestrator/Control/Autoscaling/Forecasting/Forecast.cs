@@ -21,15 +21,13 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
     /// <summary>The best of several models is often slightly better than the naive forecast by chance.</summary>
     public const double RequiredErrorRatio = 0.95;
 
-    /// <summary>Load does not arrive at the same minute every day.</summary>
+    /// <summary>Extra lead time, because the load does not rise at exactly the same minute every day.</summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(75);
 
     public bool BeatsNaive => Model != ForecastModel.None && Error < RequiredErrorRatio * NaiveError;
 
-    /// <summary>
-    /// The highest value until shortly after a task created now is ready. The present is left to the measurements, so
-    /// that the forecast does not delay scaling down.
-    /// </summary>
+    /// <summary>The highest predicted value over the <see cref="Lead"/> time, starting <see cref="Margin"/> from now.
+    /// The current load is excluded because it is measured, so that the forecast does not delay scaling down.</summary>
     /// <returns>null if the forecast does not cover that time</returns>
     public double? PeakAt(DateTimeOffset now)
     {
@@ -41,7 +39,8 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
         var peak = float.NaN;
         for (var step = (int)from; step <= last; step++)
             peak = float.MaxNumber(peak, values[step]);
-        // Values are means over a step, so the last one shows how far into that step (0 to 1) a rise in load occurs.
+        // Each value is the mean over one step. If the load jumps from "before" to "after" during the last step, that
+        // step's mean shows when it jumps, as a fraction of the step. Count the jump if it falls within the window.
         var (before, after) = (values[last - 1], values[last + 1]);
         var riseOffset = (after - values[last]) / (after - before);
         if (after > before && until - last >= riseOffset)

@@ -6,14 +6,13 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>Predicts a node's resource usage from its latest sample and the tasks that it has now.</summary>
-/// <remarks>
-/// A task is "warm" if it had run for <see cref="WarmUp"/> when the sample was taken, and "new" otherwise. The
-/// prediction is the host's smoothed usage, minus ended tasks, plus the usage that new tasks are yet to add. The list
-/// of new tasks is updated incrementally, because rereading all tasks of each changed node costs more than placement.
-/// </remarks>
+/// <remarks>A task is warm if it had run for <see cref="WarmUp"/> when the sample was taken. Other tasks are new, so
+/// the sample may not show their full usage. The prediction is the host's smoothed usage, minus the usage of ended
+/// tasks, plus the expected growth of new tasks. The list of new tasks is updated incrementally, because rereading all
+/// tasks of each changed node would cost more than the placement itself.</remarks>
 internal sealed class NodeReading
 {
-    /// <summary>A task that has run for less may still be ramping up, and a smoothed value lags behind it.</summary>
+    /// <summary>The usage of a younger task may still be rising, and the smoothed usage lags behind it.</summary>
     public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
 
     /// <summary>Sorted by task ID.</summary>
@@ -36,13 +35,13 @@ internal sealed class NodeReading
         LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!.Value),
         (rest, task) => rest - LoadVector.Of(task.Rates));
 
-    /// <summary>How much less the host may use: down to the lower of its smoothed and its latest usage.</summary>
+    /// <summary>Subtract this from the prediction to base it on the lower of the smoothed and latest usage.</summary>
     public LoadVector LowMargin { get; private set; }
 
-    /// <summary>How much more the host may use: up to the higher of its smoothed and its latest usage.</summary>
+    /// <summary>Add this to the prediction to base it on the higher of the smoothed and latest usage.</summary>
     public LoadVector HighMargin { get; private set; }
 
-    /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
+    /// <summary>The part of the last prediction that is only an estimate, for services without samples.</summary>
     public LoadVector Estimated { get; private set; }
 
     public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
@@ -106,30 +105,30 @@ internal sealed class NodeReading
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
         var kept = 0;
-        for (var at = 0; at < newTasks.Length; at++)
+        for (var index = 0; index < newTasks.Length; index++)
         {
-            if (newTasks[at].Start <= _warmCutoff)
+            if (newTasks[index].Start <= _warmCutoff)
                 continue;
-            if (kept != at)
-                newTasks[kept] = newTasks[at];
+            if (kept != index)
+                newTasks[kept] = newTasks[index];
             kept++;
         }
         _warmTaskCount += newTasks.Length - kept;
         CollectionsMarshal.SetCount(_newTasks, kept);
     }
 
-    /// <returns>false if a full scan is needed: only new tasks that were added or have changed are handled</returns>
+    /// <returns>false if a full scan is needed, because a change is not the addition or update of a new task</returns>
     private bool TryUpdateNewTasks(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
     {
         foreach (var (id, old, task) in MapDifference.Between(before, tasks))
         {
             if (task is null || !task.Status.State.HoldsResources() || IsWarm(task))
                 return false;
-            var at = IndexOfNew(id);
-            if (at >= 0)
-                CollectionsMarshal.AsSpan(_newTasks)[at].Start = StartOf(task);
+            var index = IndexOfNew(id);
+            if (index >= 0)
+                CollectionsMarshal.AsSpan(_newTasks)[index].Start = StartOf(task);
             else if (old is null && (isNewSample || task.Status.State == TaskState.Assigned))
-                _newTasks.Insert(~at, new NewTask(id, task));
+                _newTasks.Insert(~index, new NewTask(id, task));
             else
                 return false;
         }
@@ -155,14 +154,14 @@ internal sealed class NodeReading
             return;
         }
         var (report, sampledNew, ended) = (Sample.Report, MatchNewTasksToSample(), default(LoadVector));
-        if (report.Tasks.Length > _warmTaskCount + sampledNew) // further entries may be of tasks that have ended
+        if (report.Tasks.Length > _warmTaskCount + sampledNew) // the extra entries may belong to tasks that have ended
             foreach (var entry in report.Tasks)
                 if (tasks.GetValueOrDefault(entry.TaskId.Value)?.Status.State.HoldsResources() != true)
                     ended += LoadVector.Of(entry.Rates);
         var smoothed = LoadVector.Of(Sample.Predicted!.Value);
         var latest = report.Host is { } host ? LoadVector.Of(host) : smoothed;
         var (low, high) = (smoothed.AtMost(latest), smoothed.AtLeast(latest));
-        // Only the latest sample includes all that the new tasks use.
+        // The smoothed usage does not yet include all the usage of new tasks, but the latest sample does.
         var used = sampledNew > 0 ? high : smoothed;
         (_hostUsage, LowMargin, HighMargin) = (used - ended, used - low, high - used);
     }
@@ -171,27 +170,28 @@ internal sealed class NodeReading
     private int MatchNewTasksToSample()
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
-        var (rows, sampled) = (Sample!.Report.Tasks, 0);
-        // A node usually lists its tasks in the same order each time, so try each task's previous row first.
+        var (usages, sampled) = (Sample!.Report.Tasks, 0);
+        // A node usually reports its tasks in the same order each time, so try each task's previous index first.
         foreach (ref var entry in newTasks)
         {
-            var isSameRow = entry.Row >= 0 && entry.Row < rows.Length && rows[entry.Row].TaskId.Value == entry.Id;
-            entry.Row = isSameRow ? entry.Row : -1;
-            entry.Sampled = isSameRow ? LoadVector.Of(rows[entry.Row].Rates) : default;
-            sampled += isSameRow ? 1 : 0;
+            var isMatch = entry.Index >= 0 && entry.Index < usages.Length
+                && usages[entry.Index].TaskId.Value == entry.Id;
+            entry.Index = isMatch ? entry.Index : -1;
+            entry.Sampled = isMatch ? LoadVector.Of(usages[entry.Index].Rates) : default;
+            sampled += isMatch ? 1 : 0;
         }
-        for (var row = 0; row < rows.Length && sampled < newTasks.Length; row++)
+        for (var i = 0; i < usages.Length && sampled < newTasks.Length; i++)
         {
-            var at = IndexOfNew(rows[row].TaskId.Value);
-            if (at < 0 || newTasks[at].Row >= 0)
+            var index = IndexOfNew(usages[i].TaskId.Value);
+            if (index < 0 || newTasks[index].Index >= 0)
                 continue;
-            (newTasks[at].Row, newTasks[at].Sampled) = (row, LoadVector.Of(rows[row].Rates));
+            (newTasks[index].Index, newTasks[index].Sampled) = (i, LoadVector.Of(usages[i].Rates));
             sampled++;
         }
         return sampled;
     }
 
-    /// <returns>if it is absent, the complement of the index where it belongs</returns>
+    /// <returns>the task's index; if it is absent, the bitwise complement of the insertion index</returns>
     private int IndexOfNew(string id)
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
@@ -215,8 +215,8 @@ internal sealed class NodeReading
         public readonly ServiceId Service = task.ServiceId;
         public long Start = StartOf(task);
 
-        /// <summary>Its index in the report, or -1.</summary>
-        public int Row = -1;
+        /// <summary>The task's index in the sample's task list; -1 if it is not listed.</summary>
+        public int Index = -1;
         public bool IsMeasured;
         public TaskTemplate? Template;
         public LoadVector Sampled;

@@ -8,7 +8,6 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
 {
     public static DataLocation Anywhere { get; } = new([], []);
 
-    /// <summary>The nodes to try.</summary>
     public IEnumerable<NodeId> Nodes => Required.IsEmpty ? Preferred : Required[0].Nodes.Select(node => node.Id);
 
     /// <returns>null if the node has all required volumes</returns>
@@ -20,7 +19,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         return null;
     }
 
-    /// <summary>Why no node with the required volumes accepts the task, the fix, and the events to retry on.</summary>
+    /// <summary>Explains why the task cannot run on a node with its volumes, the fix, and when to retry.</summary>
     public RefusalReason ExplainRefusal(GroupNodes group, CandidateTable table)
     {
         var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
@@ -72,12 +71,13 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     }
 }
 
-/// <summary>The nodes that have a task's volume or bind mount paths. Its text begins each refusal message.</summary>
+/// <summary>The nodes that have a task's volume or bind mount paths. Errors begin with its string form.</summary>
 internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, string Hostname)> Nodes)
 {
     private const int MaxNamed = 5;
 
-    /// <summary>Several nodes have a copy that the cluster never used, so it is unknown which has the data.</summary>
+    /// <summary>Several nodes have a Docker volume of this name that the cluster has never used, so it is unknown which
+    /// of them has the data.</summary>
     public bool IsAmbiguous { get; init; }
 
     /// <summary>Describes the backup, restore or move that has locked the volume; null if there is none.</summary>
@@ -103,7 +103,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
 
-    /// <summary>A new node with the same host name and a volume of this name.</summary>
+    /// <summary>Finds a host that rejoined under a new node ID: it has the same host name and this volume.</summary>
     public NodeId? RejoinedNode(CandidateTable table) => table.All.ToArray().Select(candidate => candidate.Node)
         .FirstOrDefault(node => node.IsReady && !IsOn(node.Id) && node.Description.Volumes?.Find(Name) is not null
             && Nodes.Any(old => old.Hostname == node.Description.Hostname))?.Id;

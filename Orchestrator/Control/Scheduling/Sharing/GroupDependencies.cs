@@ -1,22 +1,21 @@
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>
-/// Places identical tasks that use the network or volumes of another service's task, like Docker's
-/// <c>--network container:</c> and <c>--volumes-from</c>. Each of them (a sharer) goes to a node that has such a task
-/// (a source) for every dependency, and picks the least shared ones. A node whose sources already have their even share
-/// of sharers is used only if no further source is pending.
-/// </summary>
+/// <summary>Places a group of identical tasks that use the network or volumes of another service's tasks, like Docker's
+/// <c>--network container:</c> and <c>--volumes-from</c>. The tasks that they depend on are called sources.</summary>
+/// <remarks>A dependent task needs a node with a source for every dependency, and picks the source with the fewest
+/// dependents. If all sources on a node have reached <see cref="Sources.MaxSharers"/>, the node is used only when no
+/// other source is still waiting to be scheduled.</remarks>
 internal sealed class GroupDependencies
 {
     private readonly ImmutableArray<Sources> _dependencies;
-    private readonly Dictionary<TaskId, int> _sharers = [];
+    private readonly Dictionary<TaskId, int> _dependentCounts = [];
 
-    /// <param name="own">the tasks of the group's service and revision that are not leaving</param>
+    /// <param name="own">the existing tasks of the group's service and revision, except those being stopped</param>
     public GroupDependencies(IEnumerable<Sources> all, IEnumerable<ServiceTask> own)
     {
         _dependencies = [.. all];
         foreach (var task in own)
-            CountSharer(task.Grant?.Shared ?? []);
+            CountDependent(task.Grant?.Shared ?? []);
     }
 
     private GroupDependencies() => _dependencies = [];
@@ -39,7 +38,7 @@ internal sealed class GroupDependencies
         return null;
     }
 
-    /// <summary>Whether all of some dependency's sources on the node already have their even share.</summary>
+    /// <summary>Whether, for some dependency, every source on the node has its maximum of dependents.</summary>
     public bool IsFull(Candidate candidate)
     {
         foreach (var sources in _dependencies)
@@ -73,40 +72,39 @@ internal sealed class GroupDependencies
                 TaskId = sources.On(candidate).MinBy(task => SourceRank(task, sources))!.Id,
             }),
         ];
-        CountSharer(chosen);
+        CountDependent(chosen);
         return chosen;
     }
 
-    /// <summary>Lower is better: prefers sources below their even share, and avoids evicted or failing ones.</summary>
-    private (bool IsFull, bool Leaves, bool IsOutdated, bool Fails, int Sharers, int Slot, string Id) SourceRank(
+    /// <summary>Lower is better. Avoids sources that are full, evicted, outdated or failing, in that order.</summary>
+    private (bool IsFull, bool IsEvicted, bool IsOutdated, bool IsFailing, int Count, int Slot, string Id) SourceRank(
         ServiceTask task, Sources sources) => (
-        SharersOf(task) >= sources.MaxSharers, task.Eviction is not null,
+        DependentsOf(task) >= sources.MaxSharers, task.Eviction is not null,
         task.Revision != sources.Service!.TemplateRevision,
         task is { Restart.Failures: > 0, Status.State: < TaskState.Running },
-        SharersOf(task), task.Slot, task.Id.Value);
+        DependentsOf(task), task.Slot, task.Id.Value);
 
     private bool IsFull(Candidate candidate, Sources sources) =>
-        sources.On(candidate).TrueForAll(task => SharersOf(task) >= sources.MaxSharers);
+        sources.On(candidate).TrueForAll(task => DependentsOf(task) >= sources.MaxSharers);
 
-    private int SharersOf(ServiceTask task) => _sharers.GetValueOrDefault(task.Id);
+    private int DependentsOf(ServiceTask task) => _dependentCounts.GetValueOrDefault(task.Id);
 
-    private void CountSharer(ImmutableArray<SharedTask> shared)
+    private void CountDependent(ImmutableArray<SharedTask> shared)
     {
         foreach (var task in shared.Select(item => item.TaskId).Distinct()) // may be listed by both name and ID
-            _sharers[task] = _sharers.GetValueOrDefault(task) + 1;
+            _dependentCounts[task] = _dependentCounts.GetValueOrDefault(task) + 1;
     }
 }
 
-/// <summary>The tasks of one dependency.</summary>
+/// <summary>The tasks of the service that one dependency refers to.</summary>
 /// <param name="Service">null if no such service exists</param>
 internal sealed record Sources(Dependency Dependency, Service? Service)
 {
     private static readonly List<ServiceTask> NoTasks = [];
 
-    /// <summary>The even share: the group's tasks per source, rounded up.</summary>
+    /// <summary>The dependents per source in an even distribution, rounded up.</summary>
     public int MaxSharers { get; init; }
 
-    /// <summary>Some of the service's tasks are still unassigned.</summary>
     public bool HasUnassigned { get; init; }
 
     /// <summary>Tasks that can be shared, by the index of their node's candidate.</summary>

@@ -2,7 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Scale from zero: a proxy queues requests for these services, or got the first after a pause.</summary>
+/// <summary>Requests a scale-up from zero. A node's proxy has queued requests for these services, or has received the
+/// first request after an idle period.</summary>
 [MessagePackObject]
 public sealed record ActivationRequest : AgentMessage
 {

@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>One backup or restore with restic: of a volume's files, a database dump, or the cluster state.</summary>
-/// <remarks>A step is the restic work of one phase. A new leader repeats it.</remarks>
+/// <remarks>Each phase runs at most one step, which is a series of restic calls. A new leader repeats it.</remarks>
 [MessagePackObject]
 public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 {
@@ -26,13 +26,14 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(7)] public DateTimeOffset PhaseStartedAt { get; init; }
 
-    /// <summary>How often the step of the phase was started.</summary>
+    /// <summary>The number of times that the current phase's step was started.</summary>
     [Key(8)] public int Attempts { get; init; }
 
     /// <summary>The node that runs restic. Null if the leader does, and for a backup that is still queued.</summary>
     [Key(9)] public NodeId? NodeId { get; init; }
 
-    /// <summary>The new snapshot, or the one to restore: initially an ID prefix, or empty for the newest.</summary>
+    /// <summary>The ID of the snapshot that was created, or that is to be restored. A restore initially has only an ID
+    /// prefix, or an empty string for the newest snapshot.</summary>
     [Key(10)] public string Snapshot { get; init; } = "";
 
     /// <summary>The parent snapshot of an incremental backup, as with restic's <c>--parent</c>.</summary>
@@ -51,32 +52,31 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(16)] public long BytesTotal { get; init; }
 
+    /// <summary>Why the step is waiting for a retry, such as an unreachable node; otherwise empty.</summary>
     [Key(17)] public string Waiting { get; init; } = "";
 
-    /// <summary>In an unfinished run, a request to stop it. Its volumes stay reserved until its step ends.</summary>
+    /// <summary>Setting this aborts an unfinished run. Its volumes stay locked until the current step ends.</summary>
     [Key(18)] public string Error { get; init; } = "";
 
     [Key(19)] public string Warning { get; init; } = "";
 
-    /// <summary>
-    /// A lineage is an ID of a volume's data, and changes when the volume is wiped. For a backup, the lineage whose
-    /// snapshots are accepted as the volume's data. For a restore, the volume's new lineage; empty to keep its own.
+    /// <summary>A lineage ID identifies a volume's data, and changes when the volume is wiped. In a backup, only the
+    /// snapshots with this ID count as the volume's data. In a restore, the volume gets this ID unless it is empty.
     /// </summary>
     [Key(20)] public string Lineage { get; init; } = "";
 
-    /// <summary>A user started the backup.</summary>
     [Key(21)] public bool IsManual { get; init; }
 
     /// <summary>The first run's ID, if several volumes are saved or restored together; otherwise empty.</summary>
     [Key(22)] public string Group { get; init; } = "";
 
-    /// <summary>The user confirms that the volume's current data supersedes that of its earlier snapshots.</summary>
+    /// <summary>Set by <c>--accept</c>: the volume's current data supersedes that of its earlier snapshots.</summary>
     [Key(23)] public bool AcceptsData { get; init; }
 
     /// <summary>The restore skips the other volumes that were saved together with this one.</summary>
     [Key(24)] public bool IsAlone { get; init; }
 
-    /// <summary>The tasks' other volumes that the requesting user may not replace, without namespaces.</summary>
+    /// <summary>Other volumes of the same tasks that the user may not restore, without namespace prefixes.</summary>
     [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
 
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
@@ -85,16 +85,16 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The replica that runs the dump command; null unless each replica has its own volume.</summary>
     [Key(27)] public BackupReplica? Replica { get; init; }
 
-    /// <summary>The dump is loaded into a new Docker volume (a copy) instead of the running task's.</summary>
+    /// <summary>The dump is loaded into a new Docker volume instead of the one that the running task uses.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
 
     /// <summary>The new Docker volume starts with the current one's files, so data outside the dump stays.</summary>
     [Key(29)] public bool CopiesFiles { get; init; }
 
-    /// <summary>No service mounts the volume, so a temporary one loads the dump.</summary>
+    /// <summary>No service mounts the volume, so a temporary service loads the dump.</summary>
     [Key(30)] public bool UsesScratchService { get; init; }
 
-    /// <summary>The snapshots that the retention has deleted, with their short ids and without tags.</summary>
+    /// <summary>The snapshots that the retention policy has deleted, with short IDs and without tags.</summary>
     [Key(31)] public ImmutableArray<ResticSnapshot> Removed { get; init; } = [];
 
     /// <inheritdoc cref="ResticResult.Note"/>
@@ -103,7 +103,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The phase in which a restore has failed.</summary>
     [Key(33)] public BackupPhase? FailedIn { get; init; }
 
-    /// <summary>A user has caused the <see cref="Error"/>.</summary>
+    /// <summary>The <see cref="Error"/> is a cancellation by a user.</summary>
     [Key(34)] public bool IsCancelled { get; init; }
 
     /// <summary>This run prepares and prunes the repository for its whole group.</summary>
@@ -117,7 +117,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsRestore => Source.Length > 0;
 
-    /// <summary>Includes the preparation, so that no stop is decided just before the command starts.</summary>
+    /// <summary>Also true while preparing, so that the task is not stopped just before the import starts.</summary>
     public bool IsReadingDump =>
         IsRestore && !Settings.Command.IsEmpty && Phase is BackupPhase.Preparing or BackupPhase.Importing;
 
@@ -138,7 +138,7 @@ public enum BackupPhase
     Preparing = 1,
     Precopying = 2, // a first pass while the tasks still run, which shortens the downtime
 
-    /// <summary>Waits for the end of the volume's tasks.</summary>
+    /// <summary>Waits until the tasks that use the volume have stopped.</summary>
     Stopping = 3,
 
     Saving = 4,

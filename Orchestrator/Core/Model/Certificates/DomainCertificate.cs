@@ -89,7 +89,6 @@ public sealed record AcmeOrder
     /// <summary>PEM, PKCS #8.</summary>
     [Key(2)] public required string PrivateKey { get; init; }
 
-    /// <summary>Failed attempts to complete this order.</summary>
     [Key(3)] public int Failures { get; init; }
 
     public override string ToString() => Url;

@@ -47,7 +47,6 @@ public sealed record ErrorPage
     /// <summary>0 for 502, 503 and 504.</summary>
     [Key(0)] public int Status { get; init; }
 
-    /// <summary>The config object that contains the page.</summary>
     [Key(1)] public required string Config { get; init; }
 }
 

@@ -7,7 +7,6 @@ public sealed record HiddenValues
 {
     public const string Label = "swarmnet.hidden";
 
-    /// <summary>Shown in place of a value.</summary>
     public const string Placeholder = "<hidden>";
 
     private const string VariableTag = "env:", CommandTag = "command:", ArgumentTag = "args:", ProbeTag = "probes";
@@ -20,7 +19,7 @@ public sealed record HiddenValues
     /// <summary>Indexes into <see cref="ContainerSpec.Args"/>.</summary>
     public ImmutableArray<int> Args { get; init; } = [];
 
-    /// <summary>A probe's arguments contain a secret, so the arguments of every exec are hidden.</summary>
+    /// <summary>A probe's arguments contain a secret, so the arguments of every exec are redacted.</summary>
     public bool InProbes { get; init; }
 
     public static HiddenValues Parse(string label)
@@ -44,7 +43,7 @@ public sealed record HiddenValues
         ];
     }
 
-    /// <returns>empty if nothing is hidden</returns>
+    /// <returns>empty if there is nothing to redact</returns>
     public string ToLabel() => string.Join(' ', Variables.Select(name => VariableTag + Uri.EscapeDataString(name))
         .Concat(Command.Select(index => $"{CommandTag}{index}"))
         .Concat(Args.Select(index => $"{ArgumentTag}{index}"))

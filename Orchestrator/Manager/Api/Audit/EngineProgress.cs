@@ -13,7 +13,7 @@ internal sealed class EngineProgress(HttpContext http)
     private readonly List<string> _loaded = [];
     private int _length;
 
-    /// <summary>The tags of a load. With the first one, this object becomes a feature of the request.</summary>
+    /// <summary>The tags of the loaded images. The first tag adds this object to the HTTP features.</summary>
     public IReadOnlyList<string> Loaded => _loaded;
 
     public void Observe(ReadOnlySpan<byte> data)

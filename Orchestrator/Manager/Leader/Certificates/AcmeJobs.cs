@@ -33,7 +33,6 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         }
     }
 
-    /// <summary>Cancels obsolete jobs, and starts the plan's jobs.</summary>
     /// <returns>when a recheck is due next</returns>
     public async Task<DateTimeOffset?> ReconcileAsync(StateSnapshot state, CertificatePlan plan, CancellationToken ct)
     {

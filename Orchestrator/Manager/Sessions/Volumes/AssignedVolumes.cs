@@ -7,14 +7,15 @@ namespace Orchestrator.Manager.Sessions.Volumes;
 /// <summary>The volume information that an agent receives. Pure.</summary>
 internal static class AssignedVolumes
 {
-    /// <summary>Points the mounts at the node's active copies. A copy is a Docker volume with the data of a cluster
-    /// volume. The managers rewrite the mounts, so that agents of every version use the right copy.</summary>
+    /// <summary>Rewrites each mount to the Docker volume that has the cluster volume's active data on the task's node.
+    /// The managers do this, so that agents of every version mount the right Docker volume.</summary>
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
         foreach (var (name, mount) in VolumeMounts.Of(state, task))
         {
             var copies = state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(row => row.Value);
-            // An evicted task may still create its former copy, which without a label would look like a user's volume.
+            // An evicted task may still create its former volume. Label that one too, because an unlabelled volume
+            // would look as if a user had created it.
             var volume = copies.FirstOrDefault(copy => copy.IsActive)
                 ?? copies.FirstOrDefault(copy => task.Eviction is not null && copy.EngineName == name);
             if (volume is null)

@@ -3,33 +3,33 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The static <c>nft -f</c> rules of the router: the node's network namespace for overlay traffic. Reapplying
-/// them keeps the elements of sets and maps. The interface <c>up0</c> leads to the host, <c>vx0</c> to other nodes,
-/// and <c>t*</c> to tasks.</summary>
+/// <summary>The static <c>nft -f</c> rules of the router, which is the node's network namespace for overlay traffic.
+/// Reapplying them keeps the elements of sets and maps. The interface <c>up0</c> leads to the host, <c>vx0</c> to other
+/// nodes, and <c>t*</c> to tasks. An ingress node is the node through which an external client connected.</summary>
 /// <remarks><code>
-/// Connection mark  Origin                               Packet mark  Meaning
-/// 1 to 0xffff      a client that entered at that node   1 to 0xffff  back to that node
-/// 0x10000          a client that entered here           0x10000      from a client that entered here
-/// 0x40000          a task's outbound connection         0x20000      to the host
-/// 0x80000 + node   a task's call to a published port    0x80000      use the source OverlayAddresses.CallerMac
+/// Connection mark  Source of the connection              | Packet mark  Effect
+/// 1 to 0xffff      external; the ingress node's number   | 1 to 0xffff  route back to the node with that number
+/// 0x10000          external; this is the ingress node    | 0x10000      identifies a request from such a client
+/// 0x40000          a task, to an outside address         | 0x20000      route to the host
+/// 0x80000 + node   a task, to a published port           | 0x80000      use the source OverlayAddresses.CallerMac
 /// Other connections have the mark 0, or ResetMark.
 ///
 /// Chain    Purpose
-/// apart    Gives each entry node its own conntrack zone: a client's address is preserved, and it may use one source
-///          port for several nodes. A connection that would collide at the task gets another source port.
-///          Also raises a hop limit of 1 from the host, so that a task gets what a plain container would get: a
-///          cloud's metadata service sends its tokens with a hop limit of 2.
-/// guard    Sets marks, so that replies retrace the request's path; "answer" does so for local sockets. Drops late or
-///          out-of-window (invalid) packets: untranslated, they would make their receiver reset the real connection.
-/// task     Prevents spoofing (sets "own") and isolates networks (map "from").
-/// balance  DNAT for DNS, virtual IPs, published ports (map "pub") and host ports ("here"). Redirects external clients
-///          that a node with outdated routes sends to a removed task ("former") to another local task.
-/// home     Marks a task's call to a published port at a node's cluster address. The called task's node has no route
-///          to the caller, so it reads the caller's node from the source MAC (map "node_of"), and replies there.
-/// gone     Rejects packets to the host without the mark 0x20000, even in established connections. Their address is
-///          unused: a former task's, or a virtual IP without tasks. "stray" does so for the proxy's connections.
-/// local    Filters input: the proxy's listeners accept only translated packets.
-/// leave    Masquerades.
+/// apart    Gives each ingress node its own conntrack zone, because client addresses are preserved and a client may use
+///          one source port for several nodes. A connection that would collide at the task gets another source port.
+///          Also raises a TTL of 1 on packets from the host, because the router adds a hop that a plain container does
+///          not have. Cloud metadata services send their tokens with a TTL of only 2.
+/// guard    Sets marks, so that replies retrace the request's path. Chain "answer" does so for local sockets. Drops
+///          invalid (late or out-of-window) packets, which would skip NAT and make the receiver reset the connection.
+/// task     Prevents source address spoofing (sets "own4" and "own6") and isolates networks (map "from").
+/// balance  DNAT for DNS, virtual IPs, published ports (map "pub") and host ports (maps "here*"). If a node with stale
+///          routes sends an external client to a removed task (maps "former*"), redirects it to another local task.
+/// home     Marks a task's connection to a published port on a node's cluster address. The server's node has no route
+///          to the calling task, so it reads the caller's node from the source MAC (map "node_of") and replies there.
+/// gone     Rejects packets to the host that lack the mark 0x20000, even in established connections. Their destination
+///          is a removed task, or a virtual IP without tasks. Chain "stray" does so for the proxy's connections.
+/// local    Filters input, so that the proxy's listeners accept only packets that went through DNAT.
+/// leave    Masquerades hairpin traffic, and traffic from tasks to the host.
 /// </code></remarks>
 internal static class RouterRules
 {
@@ -39,7 +39,7 @@ internal static class RouterRules
     /// <summary>The mark of a connection from a task to an address outside the task's networks.</summary>
     internal const uint OutboundMark = 0x40000;
 
-    /// <summary>Plus a node's number: the mark of a connection from a task of that node to a published port.</summary>
+    /// <summary>A connection from a task to a published port has this mark plus the caller's node number.</summary>
     internal const int CallerMark = 0x80000;
 
     /// <summary>The mark of a connection that is refused although its server still has a route.</summary>
@@ -61,8 +61,9 @@ internal static class RouterRules
         new("map", $"{FrameAddresses.Table} mac_of", "type mark : ether_addr;"),
     ];
 
-    /// <summary>The sets that <see cref="Connector"/> fills from the interfaces, and the <see cref="DnsServers"/>,
-    /// which the engine queries from inside standalone containers. Those queries go to cluster DNS instead.</summary>
+    /// <summary>The sets that <see cref="Connector"/> fills from the interfaces, and the set "names4".</summary>
+    /// <remarks>"names4" contains the <see cref="DnsServers"/> that the engine queries from inside standalone
+    /// containers. Those queries are redirected to cluster DNS.</remarks>
     private const string InterfaceSets = """
         add set inet sn own4 { type ifname . ipv4_addr; }
         add set inet sn own6 { type ifname . ipv6_addr; }
@@ -164,7 +165,6 @@ internal static class RouterRules
         + InterfaceSets + Chains;
 }
 
-/// <summary>A set or map of nftables.</summary>
 /// <param name="Kind"><c>set</c> or <c>map</c></param>
 /// <param name="Name">including the family and table</param>
 internal sealed record RuleSet(string Kind, string Name, string Type);

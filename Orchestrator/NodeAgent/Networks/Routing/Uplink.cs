@@ -4,15 +4,15 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Assigns addresses to the veth pair between the host (<c>sn0</c>) and the router (<c>up0</c>), the network namespace
-/// of the overlay networks. Users' firewall rules may name the default address range, so the fallback range is used
-/// only if the host routes or blocks the default. It then stays for the lifetime of the router, which accepts both.
-/// </summary>
+/// <summary>Assigns addresses to the veth pair between the host (<c>sn0</c>) and the router (<c>up0</c>), which is the
+/// network namespace of the overlay networks.</summary>
+/// <remarks>Users' firewall rules may refer to the default address range, so the fallback range is used only if the
+/// host routes or blocks the default. The fallback then stays until the router is recreated. The router's rules accept
+/// both ranges.</remarks>
 /// <param name="router">path of the router's namespace</param>
 internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings settings, string router)
 {
-    /// <summary>Shorter prefixes are default routes, or cover the fallback too.</summary>
+    /// <summary>Routes with shorter prefixes are ignored: they are default routes, or cover the fallback too.</summary>
     private const int ShortestPrefix4 = 8;
     private const int ShortestPrefix6 = 32;
 
@@ -50,7 +50,8 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
         await programs.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);
     }
 
-    /// <summary>Removes replaced ranges that no connection uses. The host's rules must name the new ones.</summary>
+    /// <summary>Removes replaced ranges that no connection uses anymore. Call it only after the host's firewall rules
+    /// have switched to the new ranges.</summary>
     internal async Task ReleaseAsync(CancellationToken ct)
     {
         foreach (var range in _draining)
@@ -86,7 +87,8 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
 
             """;
 
-        // The proxy listens on the default address. Masquerading skips a deprecated one; for IPv4 it follows the route.
+        // The proxy listens on the default address, so keep it. Mark it as deprecated so that masquerading does not
+        // use it. IPv4 does not need this, because its masquerading takes the source address from the route.
         if (range == UplinkRange.Fallback6)
             commands += $"addr replace {OverlayAddresses.Router6}/{range.LinkPrefix} dev up0 nodad preferred_lft 0\n";
         return commands;
@@ -123,10 +125,8 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
         }
     }
 
-    /// <summary>
-    /// Sending fails with EPERM if any kind of firewall drops the datagram. The datagram can leave only through
-    /// <c>sn0</c>, and expires in the router.
-    /// </summary>
+    /// <summary>Probes the host's firewall with a UDP datagram. Sending fails with EPERM if any firewall drops it. The
+    /// datagram can leave only through <c>sn0</c>, and its TTL expires in the router.</summary>
     private bool IsBlocked(UplinkRange range)
     {
         using var socket = NamespaceThread.OpenSocket(settings.HostNetns, SocketType.Dgram);

@@ -34,7 +34,6 @@ internal sealed class NetworkJoins(EngineClient client)
         }
     }
 
-    /// <summary>Like <see cref="JoinAsync"/>, but reads the networks from the container's label.</summary>
     public async Task CompleteAsync(ContainerInspectResponse container, CancellationToken ct)
     {
         if (container.State?.Status == "created"

@@ -4,16 +4,18 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>The terminal or pipes from an <see cref="AccessHelper"/> to its command. Exiting closes its ends.</summary>
+/// <summary>The terminal or pipes that connect an <see cref="AccessHelper"/> to its command. The helper's file
+/// descriptors are closed when its process exits.</summary>
 internal sealed class CommandStreams
 {
     private const nuint SetWindowSize = 0x5414;
     private const uint SameGroup = uint.MaxValue;
 
     private readonly string? _terminal;
-    private readonly int[] _commandEnds = [];
+    private readonly int[] _childFds = [];
 
-    /// <param name="owner">owns the command's ends, so that it can open <c>/dev/stdout</c>; null: this user</param>
+    /// <param name="owner">the UID that gets ownership of the streams, so that the command can open
+    /// <c>/dev/stdout</c>; null keeps the current user</param>
     internal CommandStreams(bool isTerminal, uint? owner)
     {
         if (isTerminal)
@@ -29,7 +31,7 @@ internal sealed class CommandStreams
             return;
         }
         var (input, output, error) = (Pipe(owner), Pipe(owner), Pipe(owner));
-        (Input, Outputs, _commandEnds) = (input[1], [output[0], error[0]], [input[0], output[1], error[1]]);
+        (Input, Outputs, _childFds) = (input[1], [output[0], error[0]], [input[0], output[1], error[1]]);
     }
 
     internal int Input { get; }
@@ -42,13 +44,13 @@ internal sealed class CommandStreams
     {
         if (_terminal is not null)
             return Spawner.StartOnTerminal(command, _terminal);
-        var pid = Spawner.Start(command, _commandEnds);
-        foreach (var end in _commandEnds)
+        var pid = Spawner.Start(command, _childFds);
+        foreach (var end in _childFds)
             _ = LibC.close(end);
         return pid;
     }
 
-    /// <summary>A terminal has no end of input: its user types Ctrl-D.</summary>
+    /// <summary>Does nothing for a terminal, where the user signals the end of input with Ctrl-D.</summary>
     internal void CloseInput()
     {
         if (_terminal is null)

@@ -5,8 +5,8 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 
 internal sealed record NodeLabelStep(NodeDto Node, IReadOnlyDictionary<string, string> Added);
 
-/// <summary>Node labels, networks, configs and secrets to copy from Swarm (Old) to swarmnet (New). Copying stops no
-/// task. A finding is a note, warning or blocker for the user.</summary>
+/// <summary>The node labels, networks, configs and secrets to copy from Docker Swarm (<c>Old</c>) to swarmnet
+/// (<c>New</c>), with notes, warnings and blockers for the user. Copying them stops no task.</summary>
 internal sealed class ObjectPlan
 {
     /// <summary>Marks a Swarm node that a rollback has paused.</summary>
@@ -18,7 +18,7 @@ internal sealed class ObjectPlan
     private readonly ImportState _state;
     private readonly HashSet<string> _usedSecrets;
 
-    /// <param name="units">the stacks and stackless services to import; null for all, with unused objects</param>
+    /// <param name="units">the stacks and other services to import; null imports all, even unused objects</param>
     public ObjectPlan(ImportState state, IReadOnlyList<string>? units)
     {
         _state = state;
@@ -41,7 +41,7 @@ internal sealed class ObjectPlan
         // Networks with fixed subnets come first, so that no automatic subnet takes their range.
         Networks = [.. Networks.OrderBy(network => network.Ipam is null)];
 
-        // An object that no selected service uses is imported with its stack or, without a stack, by a full import.
+        // An unused object is imported with its stack. If it has no stack, only a full import includes it.
         bool IsSelected(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
             || (StackNames.Of(labels) is { } stack ? IsToImport(stack) : units is null);
 
@@ -58,14 +58,15 @@ internal sealed class ObjectPlan
 
     public List<TaskFileSpecDto> Configs { get; } = [];
 
-    /// <summary>Without their data.</summary>
+    /// <summary>The secrets to create. Their data is not included.</summary>
     public List<TaskFileDto> Secrets { get; } = [];
 
     public List<ImportFinding> Findings { get; } = [];
 
     public bool IsUsed(TaskFileDto secret) => _usedSecrets.Contains(secret.Spec.Name!);
 
-    /// <summary>The user must supply the data: a task sees only the expanded template, or a driver's value.</summary>
+    /// <summary>Whether the user must supply the secret's data in a file. It cannot be read from a task, which sees
+    /// only the expanded template or the value from the secret driver.</summary>
     public static bool NeedsFile(TaskFileDto secret) =>
         secret.Spec.Templating?.Name is { Length: > 0 } || secret.Spec.Driver?.Name is { Length: > 0 };
 
@@ -85,7 +86,7 @@ internal sealed class ObjectPlan
             return;
         }
         if (_state.OldNode(found.Description.Hostname!) != node)
-            return; // an earlier membership of the same host
+            return; // a stale node entry of a host that has since rejoined the swarm
         if (node.Spec.Availability != found.Spec.Availability && !isPausedByUs)
             Findings.Add(new(subject, $"its availability is {node.Spec.Availability} in Swarm, and stays "
                 + $"{found.Spec.Availability} in swarmnet"));
@@ -127,7 +128,8 @@ internal sealed class ObjectPlan
         });
     }
 
-    /// <summary>Null for an automatic subnet. Only a task's copy of the network shows if the user chose it.</summary>
+    /// <summary>Returns null if the subnet was allocated automatically. Only the network spec that is embedded in a
+    /// task shows whether the user chose the subnet.</summary>
     private IpamDto? IpamOf(string subject, NetworkDto network)
     {
         var pools = network.Ipam.Config ?? [];

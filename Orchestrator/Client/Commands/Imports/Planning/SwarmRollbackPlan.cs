@@ -2,14 +2,15 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>One service's rollback to Swarm. A cutover stops (holds) it by a constraint that no node meets.</summary>
-/// <param name="Record">updated with the nodes that have the data now</param>
-/// <param name="IsPerSlot">each slot has its own data, on more than one node</param>
+/// <summary>The rollback of one service to Docker Swarm.</summary>
+/// <param name="Record">the service's cutover record, updated with the nodes that have the data now</param>
+/// <param name="IsPerSlot">each replica slot has its own data, and that data is spread over several nodes</param>
 internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool IsPerSlot)
 {
     public IReadOnlyList<string> Nodes => [.. Record.SlotNodes.Where(node => node.Length > 0).Distinct()];
 
-    /// <summary>Swarm's MaxReplicas. Keeps two replicas off one node's volume while another node is unusable.</summary>
+    /// <summary>Swarm's MaxReplicas setting. It is 1 if each replica has its own node, so that two replicas do not
+    /// share one node's volume while another node is unavailable.</summary>
     public int? MaxPerNode => !IsPerSlot && Nodes.Count > 1 && Nodes.Count == Record.SlotNodes.Length ? 1 : null;
 
     /// <summary>Pins the tasks to the nodes with their data. Swarm's constraints have no "in" operator.</summary>
@@ -20,8 +21,8 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
         var many => nodes.Select(node => node.Id).Except(many).Select(id => $"node.id!={id}"),
     };
 
-    /// <summary>Swarm may put a slot on any of the nodes once they are active, as when its task fails.</summary>
-    /// <returns>null unless a slot with its own data is on another node</returns>
+    /// <summary>Swarm may schedule a slot on any of the active data nodes, for example after a task failure.</summary>
+    /// <returns>a message about the first slot that is not on the node with its data; null if there is none</returns>
     public string? MisplacedSlot(OldSwarm old) => (
         from task in old.TasksOf(Old)
         where IsPerSlot && task is { NodeId.Length: > 0, DesiredState: "ready" or "running" }
@@ -37,11 +38,12 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
         var desired = old.TasksOf(Old).Where(task => task.DesiredState is "ready" or "running").ToList();
         var needed = RequiredTasks(old);
         var running = desired.Count(task => task.Status.State == "running");
+        // The cutover stopped the service with a placement constraint that no node meets.
         var isStillStopped = desired.Exists(CutoverRecord.HasStopConstraint);
-        // A one-time service has no desired task once it has run.
-        var isOneTime = Old.Spec.TaskTemplate?.RestartPolicy?.Condition is "none" or "on-failure";
+        // A service that does not restart after a successful exit has no desired task once it has completed.
+        var runsOnce = Old.Spec.TaskTemplate?.RestartPolicy?.Condition is "none" or "on-failure";
         var completed =
-            isOneTime ? old.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
+            runsOnce ? old.NewestPerSlot(Old, _ => true).Count(task => task.Status.State == "complete") : 0;
         if (!isStillStopped && running + completed >= needed)
             return null;
         var error = old.TasksOf(Old)
@@ -58,11 +60,10 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
     }
 }
 
-/// <summary>
-/// Plans a rollback from swarmnet (New) to Docker Swarm (Old), from any phase of a migration (cutover) or of an earlier
-/// rollback. It finds the swarmnet services to remove, and the node that has each slot's data now. A unit is a stack,
-/// or a service outside a stack. A leftover is a task or container that may still be writing data.
-/// </summary>
+/// <summary>Plans a rollback from swarmnet to Docker Swarm, from any phase of a cutover or of an earlier rollback. It
+/// finds the swarmnet services to remove, and the node that now has the data of each replica slot.</summary>
+/// <remarks>In names, "Old" means Docker Swarm and "New" means swarmnet. A unit of migration is a stack, or a service
+/// outside a stack. A <see cref="Leftover"/> is a task or container that may still be writing data.</remarks>
 internal sealed class SwarmRollbackPlan
 {
     private readonly ImportState _state;
@@ -73,10 +74,7 @@ internal sealed class SwarmRollbackPlan
         var cutOver = state.ServicesOf(units).Where(service => service.Record is not null).ToList();
         Units = [.. cutOver.Select(service => service.CutoverUnit).Distinct()];
         ServicesToRemove =
-        [
-            .. state.New.Services.Where(service => cutOver.Exists(old => state.New.Service(old.Name) == service)
-                || (StackNames.Of(service) is { } stack && Units.Contains(stack))),
-        ];
+            [.. state.New.Services.Where(service => WasImported(service, cutOver) || IsInUnits(service))];
         Findings.AddRange(state.OtherClusterBlockers(cutOver));
         foreach (var service in cutOver)
             AddStep(service);
@@ -99,7 +97,7 @@ internal sealed class SwarmRollbackPlan
     public static bool IsAvailable(NodeDto node) => node.Status.State == "ready"
         && (node.Spec.Availability == "active" || node.Spec.Labels?.ContainsKey(ObjectPlan.PausedLabel) == true);
 
-    /// <summary>Finds a swarmnet service that is missing from the plan, and so would run next to Swarm's.</summary>
+    /// <summary>Finds a swarmnet service that the plan would not remove, so that both systems would run it.</summary>
     public ServiceDto? Unplanned(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
         Services.Exists(step => step.Old.Name == service.Spec.Name)
         && ServicesToRemove.All(item => item.Id != service.Id));
@@ -116,8 +114,8 @@ internal sealed class SwarmRollbackPlan
             hosts.Select(_state.HostOf).OfType<string>()).Distinct();
     }
 
-    /// <summary>Swarm would start a task next to one that an interrupted cutover is still stopping.</summary>
-    /// <remarks>A lost node is no reason to wait here, since swarmnet never ran the service.</remarks>
+    /// <summary>The Swarm tasks that an interrupted cutover is still stopping. Swarm would start duplicates.</summary>
+    /// <remarks>Unreachable nodes do not delay the rollback here, because swarmnet never ran the service.</remarks>
     public IEnumerable<Leftover> SwarmLeftovers(OldSwarm old, HostContainers engines)
     {
         var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
@@ -126,13 +124,17 @@ internal sealed class SwarmRollbackPlan
             container => stopping.Exists(step => step.Old.Id == container.ServiceId), []);
     }
 
+    private bool WasImported(ServiceDto service, List<OldService> cutOver) =>
+        cutOver.Exists(original => _state.New.Service(original.Name) == service);
+
+    private bool IsInUnits(ServiceDto service) => StackNames.Of(service) is { } stack && Units.Contains(stack);
+
     private string? HostOf(string? newId) =>
         _state.New.Nodes.FirstOrDefault(node => node.Id == newId)?.Description.Hostname;
 
     private void AddServiceFindings(List<OldService> cutOver, IEnumerable<OldService> notCutOver)
     {
-        foreach (var added in ServicesToRemove
-            .Where(item => cutOver.TrueForAll(old => _state.New.Service(old.Name) != item)))
+        foreach (var added in ServicesToRemove.Where(service => !WasImported(service, cutOver)))
             Findings.Add(ImportFinding.Warning(ImportRisks.Changed, $"service {added.Spec.Name}",
                 "it was added in swarmnet, and is removed with its stack"));
         foreach (var service in notCutOver.Where(service => !_state.Old.IsJob(service)))
@@ -183,7 +185,8 @@ internal sealed class SwarmRollbackPlan
         };
     }
 
-    /// <summary>Asks the volumes, which may have moved, then the slot's last task, then the cutover record.</summary>
+    /// <summary>Uses the location of the volumes, which may have moved since the cutover. If none is found, falls
+    /// back to the node of the slot's last task, and then to the node in the cutover record.</summary>
     /// <returns>the id of the Swarm node that has the slot's data; empty if it has none</returns>
     private string DataNodeOf(OldService service, int slot, ServiceDto? imported)
     {
@@ -192,7 +195,7 @@ internal sealed class SwarmRollbackPlan
         var volumes = storages.Where(item => item.Kind == StorageKind.Local).Select(item => item.Name).ToList();
         var hosts = volumes.SelectMany(name => DataHostsOf(name, service, slot)).Distinct().ToList();
         if (storages.Count == 0 || service.IsGlobal)
-            return ""; // only now, because DataHostsOf also reports blockers
+            return ""; // do not return earlier: DataHostsOf must report its blockers in these cases too
         if (hosts.Count == 0 && LastHostOf(imported, slot) is { } last)
             hosts.Add(last);
         var id = service.Record!.SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
@@ -229,7 +232,7 @@ internal sealed class SwarmRollbackPlan
         return id;
     }
 
-    /// <summary>The hosts of the slot's current copies (a volume has one copy per node). Reports blockers.</summary>
+    /// <summary>The hosts on which the slot's volume is active. Also reports the volume's blockers.</summary>
     private IEnumerable<string> DataHostsOf(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
@@ -237,8 +240,8 @@ internal sealed class SwarmRollbackPlan
         foreach (var copy in copies.Where(copy => copy.Operation is not null))
             Block(subject, $"it is {copy.Operation}: wait until that has finished");
         var active = copies.Where(NewCluster.IsActive).ToList();
-        var ofSlot = active.FindAll(copy => service.IsGlobal || copy.Slots.Contains($"{service.Name}.{slot}"));
-        var current = ofSlot.Count > 0 ? ofSlot : active.FindAll(copy => !copy.PerNode);
+        var slotCopies = active.FindAll(copy => service.IsGlobal || copy.Slots.Contains($"{service.Name}.{slot}"));
+        var current = slotCopies.Count > 0 ? slotCopies : active.FindAll(copy => !copy.PerNode);
         foreach (var copy in current)
             if (copy.EngineName != volume)
                 Block(subject, $"its current data on {copy.Node} is in the Docker volume {copy.EngineName}, but Swarm "
@@ -248,12 +251,13 @@ internal sealed class SwarmRollbackPlan
         return current.Select(copy => copy.Node);
     }
 
-    /// <summary>Includes the services that have no task now: scheduled jobs, and services without replicas.</summary>
+    /// <summary>The services that mount the volume read-write, even those without tasks, such as cron jobs.</summary>
     private IEnumerable<string> WritersOf(string volume) => _state.New.Services
         .Where(item => item.Spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly))
         .Select(item => item.Spec.Name!);
 
-    private bool StaysInSwarmnet(string user) => ServicesToRemove.All(item => item.Spec.Name != user.Split('.')[0]);
+    private bool StaysInSwarmnet(string serviceOrTask) =>
+        ServicesToRemove.All(item => item.Spec.Name != serviceOrTask.Split('.')[0]);
 
     /// <summary>Records a finding that prevents the rollback, and returns an empty node id.</summary>
     private string Block(string subject, string text)
