@@ -102,7 +102,6 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         return map;
     }
 
-    /// <summary>Applies <c>--label-rm</c>, and then <c>--label-add</c>.</summary>
     public IReadOnlyDictionary<string, string>? EditLabels(IReadOnlyDictionary<string, string>? labels)
     {
         var removed = List("--label-rm");
@@ -139,7 +138,6 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
     public IReadOnlyList<KeyValuePair<string, string>> Filters(params string[] allowed) =>
         ParseEach("--filter", text => FilterSyntax.Parse(text, allowed));
 
-    /// <summary>Runs a parser and turns a format error into a usage error that names the flag.</summary>
     public T Read<T>(string flag, string text, Func<string, T> parse)
     {
         try

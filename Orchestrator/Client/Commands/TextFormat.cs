@@ -21,7 +21,6 @@ internal static class TextFormat
     public static string? Slot(TaskDto task) => task.Labels?.GetValueOrDefault(LabelNames.Slot)
         ?? (task.Slot > 0 ? task.Slot.ToString(CultureInfo.InvariantCulture) : null);
 
-    /// <summary>An image without the digest that a client pinned it to.</summary>
     public static string Image(string? image, bool inFull)
     {
         var at = inFull ? -1 : image?.IndexOf("@sha256:", StringComparison.Ordinal) ?? -1;

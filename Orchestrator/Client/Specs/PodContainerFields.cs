@@ -23,7 +23,6 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
             "limit-cpu", "limit-memory", "limit-pids", "reserve-cpu", "reserve-memory",
         ]);
 
-    /// <exception cref="FormatException">the text is invalid</exception>
     public static PodContainerFields Parse(Invocation run, string text)
     {
         var command = new CliCommand("service create", "", (_, _) => Task.FromResult(ExitCode.Ok))

@@ -81,7 +81,6 @@ public static class PublishSyntax
 
     private static PortRange ParseRange(string text) => PortRange.Parse(text, Example);
 
-    /// <exception cref="FormatException">not a port</exception>
     public static uint ParsePort(string text) => PortRange.ParsePort(text, Example);
 
     public static string ParseProtocol(string text) =>

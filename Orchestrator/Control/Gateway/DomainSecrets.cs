@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>The secrets in a service's domain options. Unlike a task's, they use the current version. Pure.</summary>
+/// <summary>Finds the secrets that a service's domain options name. They always use the latest version. Pure.</summary>
 public static class DomainSecrets
 {
     /// <summary>Includes the configs with error and maintenance pages.</summary>
@@ -19,7 +19,7 @@ public static class DomainSecrets
         _ => RouteClaims.ServicesWithPrefix(state, RouteClaims.OnConfig(file.Namespace, file.Name)),
     };
 
-    /// <returns>why an htpasswd file that the old spec did not name cannot be used, or null</returns>
+    /// <returns>why a newly referenced htpasswd secret cannot be used, or null</returns>
     public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec, ServiceSpec? old = null) =>
         GatewayOptions.PasswordFilesOf(spec.Labels)
             .Where(name => !GatewayOptions.PasswordFilesOf(old?.Labels ?? StringMap.Empty).Contains(name))
@@ -28,7 +28,7 @@ public static class DomainSecrets
     private static string? FileProblem(StateSnapshot state, ServiceSpec spec, string name)
     {
         if (state.In(spec.Namespace).SecretNamed(name) is not { } secret)
-            // The value is not quoted if it may be a password line that was given in place of a name.
+            // Do not echo a value with a colon: it may be a user and password that were given instead of a name.
             return name.Contains(':', StringComparison.Ordinal)
                 ? "--domain-basic-auth takes the name of a secret with an htpasswd file, not a user and password"
                 : $"--domain-basic-auth: secret {name} not found: create it with "

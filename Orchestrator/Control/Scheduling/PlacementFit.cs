@@ -18,7 +18,6 @@ public static class PlacementFit
         return HasPlatform(node, spec) ? null : $"node {name} has an unsupported platform";
     }
 
-    /// <summary>Checks only the constraints and the platform.</summary>
     public static bool Allows(Node node, ServiceSpec spec) => FirstUnmet(node, spec) is null && HasPlatform(node, spec);
 
     private static string? FirstUnmet(Node node, ServiceSpec spec)

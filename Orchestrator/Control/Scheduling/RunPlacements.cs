@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The placements of the current scheduling run.</summary>
 internal sealed class RunPlacements
 {
     private readonly List<(ServiceTask Task, int Node)> _all = [];

@@ -2,38 +2,39 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>A Kubernetes workload's update retries a failed pod (task) until its deadline, and updates no other slot
-/// (replica) meanwhile. Retries inherit the first failure's <see cref="RestartRecord.UpdateFailedAt"/>.</summary>
+/// <summary>During the update of a Kubernetes workload, retries a failed task until the update's deadline. No other
+/// slot is updated meanwhile. Each retry inherits the slot's <see cref="RestartRecord.UpdateFailedAt"/>.</summary>
 /// <param name="startedAt">the start of the update</param>
-/// <param name="minReadyTime">how long a pod must be ready to count as stable, like <c>minReadySeconds</c></param>
+/// <param name="minReadyTime">how long a task must be ready to count as stable, like <c>minReadySeconds</c></param>
 internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan minReadyTime)
 {
     private bool? _isRetrying;
-    private bool? _hasStablePod;
+    private bool? _hasStableTask;
 
     /// <summary>A slot has failed and has not recovered yet.</summary>
     public bool IsRetrying =>
         _isRetrying ??= plan.Active.Any(task => FirstFailure(task) is not null && !IsStable(task));
 
-    private bool HasStablePod => _hasStablePod ??= plan.Active.Any(task => IsUpdated(task) && IsStable(task));
+    private bool HasStableTask => _hasStableTask ??= plan.Active.Any(task => IsUpdated(task) && IsStable(task));
 
-    /// <summary>Not with canaries or another failure policy: there the user has chosen how to treat failures.</summary>
+    /// <summary>False if the user has configured canaries or a failure policy, which then handle failures.</summary>
     public static bool AppliesTo(Service service) => WorkloadUpdates.AppliesTo(service.Spec)
         && service.UpdateStatus is { State: UpdateState.Updating, Canary: 0 }
         && service.Spec.Update is null or { FailureAction: null or FailureAction.Pause, MaxFailureRatio: 0 };
 
-    /// <summary>A retry, or any new pod while none is stable, must be stable before it replaces an old pod.</summary>
+    /// <summary>Whether the new task must become stable before it replaces an old one. This is required if its slot has
+    /// failed during the update, or if no updated task is stable yet.</summary>
     public bool MustStabilize(ServiceTask task) =>
-        IsUpdated(task) && (FirstFailure(task) is not null || !HasStablePod) && !IsStable(task);
+        IsUpdated(task) && (FirstFailure(task) is not null || !HasStableTask) && !IsStable(task);
 
-    /// <returns>null if no pod of the update has failed in the task's slot</returns>
+    /// <returns>null if no updated task has failed in this task's slot</returns>
     public DateTimeOffset? FirstFailure(ServiceTask task)
     {
         if (!IsUpdated(task))
             return null;
         if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= startedAt)
             return earlier;
-        // A pod that restarts in place has no end time, so its start within this update is used instead.
+        // A task that restarts in place has no end time, so its start within this update is used instead.
         if (task.Status.Restarts > 0)
         {
             var started = task.RunningSince ?? task.Meta.CreatedAt;
@@ -42,7 +43,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
         return TaskEnds.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
     }
 
-    /// <summary>The slot has used up its retries without getting a ready pod.</summary>
+    /// <summary>The task is neither ready nor suspended, and has no restarts left or is past the deadline.</summary>
     public bool IsExhausted(ServiceTask task, DateTimeOffset firstFailure) =>
         task is { Status.IsServing: false, Suspension: null } && (Restarts.IsFinal(plan.State, task)
             || plan.IsDue(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));

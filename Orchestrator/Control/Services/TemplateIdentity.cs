@@ -21,7 +21,7 @@ public static class TemplateIdentity
     private static byte[] VersionOf(ServiceSpec spec) => Versions.GetValue(spec, static source =>
         Canonical(WithoutPolicies(source with { Template = source.Template with { ForceUpdate = 0 } })));
 
-    /// <summary>The oldest revision with the same <see cref="Canonical"/> form, so identical tasks share one.</summary>
+    /// <summary>Finds the oldest revision with an equal <see cref="Canonical"/> form, so that it is reused.</summary>
     /// <returns>null if there is none</returns>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
@@ -30,7 +30,7 @@ public static class TemplateIdentity
             ?? state.RevisionsOf(service).FirstOrDefault(revision => Canonical(revision.Spec).SequenceEqual(wanted));
     }
 
-    /// <summary>A service that loses its last --domain keeps its tasks, which stay on the ingress network.</summary>
+    /// <summary>Removing the last --domain does not replace the tasks. They stay on the ingress network.</summary>
     private static ServiceRevision? CurrentIfOnlyDomainsRemoved(StateSnapshot state, ServiceId id, byte[] wanted)
     {
         if (state.Service(id) is not { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
@@ -42,8 +42,8 @@ public static class TemplateIdentity
     }
 
     /// <summary>
-    /// The specs' tasks behave the same: they differ at most in placement, restart policy and DNS aliases, and for a
-    /// Kubernetes workload in the ports of the routing mesh, which belong to its Services.
+    /// Whether the tasks of both specs behave the same. Placement, restart policy and DNS aliases are ignored. For a
+    /// Kubernetes workload, routing mesh ports are also ignored, because they belong to its Services.
     /// </summary>
     public static bool AreEquivalent(ServiceSpec first, ServiceSpec other) =>
         Canonical(WithoutPolicies(first)).AsSpan().SequenceEqual(Canonical(WithoutPolicies(other)));
@@ -77,7 +77,7 @@ public static class TemplateIdentity
     {
         var labels = StringMap.Empty.AddRange(ExclusiveServices.RequestedLabels(spec).Where(label =>
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
-        // A domain counts only if it alone attaches the tasks to the ingress network. Its value never counts.
+        // The domain label matters only if it is why the tasks are on the ingress network. Its value is ignored.
         return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }
 

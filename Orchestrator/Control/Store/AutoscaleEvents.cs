@@ -14,9 +14,8 @@ internal static class AutoscaleEvents
     {
         if (change.Value is not AutoscaleRecord { Decisions: [.., var decision] } record)
             return;
-        var name = batch.After.Service(record.ServiceId)?.Spec.Name ?? "";
-        var attributes = StringMap.Empty.Add("name", name).Add("message", decision.Message)
-            .WithNamespace(record.Namespace);
+        var attributes = StringMap.Empty.Add("name", batch.After.Service(record.ServiceId)?.Spec.Name ?? "")
+            .Add("message", decision.Message).WithNamespace(record.Namespace);
         var isChange = decision.From != decision.To;
         if (isChange)
             attributes = attributes.Add("replicas.old", decision.From.ToString(CultureInfo.InvariantCulture))

@@ -18,7 +18,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
             .Select(mount => mount.Name),
     ];
 
-    /// <summary>For each of its absolute paths, the host names of the nodes where it has content.</summary>
+    /// <summary>Maps each absolute path to the host names of the nodes that have files at that path.</summary>
     public ILookup<string, string> NodesWithContent { get; private init; } =
         Array.Empty<string>().ToLookup(source => source);
 
@@ -31,7 +31,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
             var perNode = spec.Template.Placement?.MaxReplicasPerNode ?? 0;
             if (spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 })
                 == true)
-                perNode = 1; // a fixed host port
+                perNode = 1; // only one task per node can bind a fixed host port
             return spec.Mode.IsPerNode || (perNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > perNode);
         }
     }
@@ -54,7 +54,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
         }
     }
 
-    /// <param name="absolute">for each source, the host names of the nodes where it has content</param>
+    /// <param name="absolute">maps each host path to the host names of the nodes that have files there</param>
     public ServicePaths WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
         var mounted = HostPathPins.HostPathsOf(spec)

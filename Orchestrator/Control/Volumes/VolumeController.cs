@@ -3,9 +3,10 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Reconciles the stored volume records (rows) of a node with the volumes that the node reports. The keys are node IDs.
-/// Each row is a "copy": the local volume of that name on one node. Tasks use active copies; a stale copy was replaced,
-/// but keeps its data. A "hold" locks a copy for a backup, restore or move, and is released here once that has ended.
+/// Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.
+/// Each record describes one copy of a named volume: its data on one node. Tasks may mount only an active copy. A stale
+/// copy has been replaced by a reset or a failover, but its data is kept. This controller also releases a copy's lock
+/// (<see cref="Volume.Hold"/>) when the backup, restore or move that took the lock has ended.
 /// </summary>
 public sealed class VolumeController : IController
 {
@@ -15,9 +16,9 @@ public sealed class VolumeController : IController
         new(Table.Nodes, Table.Volumes, Table.VolumeMoves, Table.BackupRuns, Table.Namespaces);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        NodesWithRows(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
+        NodesWithVolumeRecords(change).Concat(NodesToRecover(change, before)).Concat(RejoinedNodes(change)).Distinct();
 
-    /// <summary>Hosts with a new node ID. The former node may be marked down before or after the rejoin.</summary>
+    /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
     {
         if (change.Snapshot.Placements.IsEmpty)
@@ -31,11 +32,12 @@ public sealed class VolumeController : IController
                 yield return node.Key;
     }
 
-    /// <summary>The nodes that may report volumes which a restored cluster backup lacks. All are checked if a namespace
-    /// changes (the restore may have lost it), or after a first report, which may supersede another's copy.</summary>
+    /// <summary>Finds nodes that may report volumes that are missing from a restored cluster state.</summary>
     private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
+        // All nodes are checked when a namespace changes, because it may be one that the restore had lost. They are
+        // also checked after a node's first report, because that report may supersede a copy on another node.
         var nodes = change.Keys is { } keys && !keys.Any(key => key.Table == Table.Namespaces || IsNewReport(key))
             ? keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key)
             : state.Nodes.Keys;
@@ -46,8 +48,8 @@ public sealed class VolumeController : IController
             && !VolumeRecovery.HasReportedVolumes(before.Node(new(key.Key)));
     }
 
-    /// <summary>The nodes whose stored rows the change may affect. Null keys mean a full resync.</summary>
-    private static IEnumerable<string> NodesWithRows(StateChange change)
+    /// <summary>The nodes whose volume records the change may affect. Null keys mean a full resync.</summary>
+    private static IEnumerable<string> NodesWithVolumeRecords(StateChange change)
     {
         var state = change.Snapshot;
         if (state.Volumes.IsEmpty)
@@ -63,7 +65,7 @@ public sealed class VolumeController : IController
         if (keys.Any(key => key.Table is Table.VolumeMoves or Table.BackupRuns))
             changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeHolds.IsAbandoned(state, volume))
                 .Select(volume => volume.NodeId.Value));
-        // Any node may turn out to have the disk of a lost one.
+        // The changed node may now have the disk of a node that is down or removed, so those nodes are checked too.
         return keys.Any(key => key.Table == Table.Nodes)
             ? changed.Concat(state.VolumesByNode.Keys.Where(id => state.Node(new(id)) is not { IsDown: false }))
             : changed;
@@ -86,7 +88,7 @@ public sealed class VolumeController : IController
     private static void DecideFor(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
         if (volume.IsTombstone)
-            Tombstones.DeleteIfObsolete(draft, volume, node); // the row has no data, and only records a removal
+            Tombstones.DeleteIfObsolete(draft, volume, node);
         else if (!VolumeHolds.IsAbandoned(state, volume))
             ReconcileWithNode(state, draft, volume, node);
         else if (volume.Hold?.Table == Table.VolumeMoves)
@@ -106,18 +108,18 @@ public sealed class VolumeController : IController
             draft.Delete(volume);
             draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
         }
-        else if (WasPruned(state, draft, volume))
+        else if (WasDeletedThroughDocker(state, draft, volume))
             draft.Delete(volume);
         else if (node is not null)
             ApplyReport(draft, volume, node);
-        // On a removed node, copies with data that a task needs stay, so that the task waits instead of starting empty.
+        // The node was removed. A record that a task needs is kept, so that the task waits instead of starting empty.
         else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
             draft.Delete(volume);
     }
 
-    /// <summary>A stale copy was deleted through Docker, and an intact active copy exists. Without one the row stays:
-    /// it records a <c>volume reset</c>, and the engine's disk may only be unmounted.</summary>
-    private static bool WasPruned(StateSnapshot state, VolumeDraft draft, Volume volume)
+    /// <summary>Whether a stale copy was deleted through Docker while an intact active copy exists. Without such a
+    /// copy the record is kept: it marks a <c>volume reset</c>, and the engine's disk may only be unmounted.</summary>
+    private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeDraft draft, Volume volume)
     {
         if (volume is not { IsStale: true, Hold: null, Removal.Length: 0 }
             || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node))
@@ -133,8 +135,8 @@ public sealed class VolumeController : IController
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
         var removalResult = inventory?.Removals.FirstOrDefault(removal => removal.Removal == volume.Removal);
-        var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the engine's volume has the row's ID as a label
-        // An existing volume with a non-local driver is not tied to this node, so it needs no row.
+        var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the engine's volume is labelled with this ID
+        // An existing volume with a non-local driver is not tied to this node, so it needs no record.
         var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
         if (removalResult is { Error.Length: 0 } || isRemote)
             draft.Delete(volume);

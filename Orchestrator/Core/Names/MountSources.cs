@@ -5,7 +5,8 @@ namespace Orchestrator.Core.Names;
 /// <summary>Compares the sources of mounts: volume names, and host paths, which begin with a slash. Pure.</summary>
 public static class MountSources
 {
-    /// <summary>Agents mount these to reach the host, and do not own the data of the services below them.</summary>
+    /// <summary>Monitoring agents and similar tools mount these for host access. Such a mount does not overlap with the
+    /// data of other services in subdirectories.</summary>
     private static readonly FrozenSet<string> SystemDirectories = FrozenSet.Create(
         StringComparer.Ordinal,
         "/", "/dev", "/etc", "/home", "/media", "/mnt", "/opt", "/proc", "/run", "/srv", "/sys", "/tmp", "/usr", "/var",

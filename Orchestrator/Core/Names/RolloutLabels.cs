@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>Labels from Kubernetes manifests that control updates.</summary>
 public static class RolloutLabels
 {
     /// <summary>Present on a workload with the update strategy <c>OnDelete</c>.</summary>

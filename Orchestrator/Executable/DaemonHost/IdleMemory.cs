@@ -8,21 +8,21 @@ namespace Orchestrator.Executable.DaemonHost;
 /// </summary>
 internal static class IdleMemory
 {
-    /// <summary>Covers a rolling update in a small cluster.</summary>
+    /// <summary>Bytes allocated per period. A rolling update in a small cluster stays below this limit.</summary>
     public const long LightDaemonLoad = 32 << 20;
 
-    /// <summary>Lower, because a pause of the proxy or the DNS server delays applications' requests.</summary>
+    /// <summary>A lower limit for the proxy and the DNS server, whose GC pauses delay applications' requests.</summary>
     public const long LightTraffic = 4 << 20;
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
-    /// <summary>Bytes per period below which a process is idle.</summary>
+    /// <summary>A process that allocates fewer bytes than this per period is idle.</summary>
     private const long IdleAllocation = 2 << 20;
 
     /// <summary>Up to this size, the pause of a collection is short enough for a process under light load.</summary>
     private const long SmallHeap = 24 << 20;
 
-    /// <summary>Bounds of the bytes allocated between two collections.</summary>
+    /// <summary>Bounds on how many bytes must be allocated before memory is returned again.</summary>
     private const long MinGarbage = 3 << 20, MaxGarbage = 24 << 20;
 
     /// <summary>

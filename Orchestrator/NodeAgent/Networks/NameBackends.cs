@@ -10,11 +10,11 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>Skips entries for one slot (replica), such as <c>db.2</c>: the mesh needs whole services.</summary>
+    /// <summary>Skips entries for a single replica, such as <c>db.2</c>: the mesh routes to whole services.</summary>
     public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
         name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
 
-    /// <summary>All listed tasks with an address on the name's network, ready or not.</summary>
+    /// <summary>The tasks that the name selects and that have an address on its network, ready or not.</summary>
     public IEnumerable<NameBackend> TasksOf(RoutedName name) =>
         from entries in name.Spec.Services.GroupBy(SlotTargets.ServiceOf, StringComparer.OrdinalIgnoreCase)
         from service in Find(name, entries.Key)
@@ -24,7 +24,7 @@ internal sealed class NameBackends(NetworkView view)
         where address.Network == name.Spec.Network
         select new NameBackend(service, task, address, task.Serves || (name.Spec.PublishNotReady && task.IsDesired));
 
-    /// <summary>The name's ports whose target is a port of the service that the HTTP service mesh proxies.</summary>
+    /// <summary>The name's ports that the HTTP service mesh proxies to this service.</summary>
     public static IEnumerable<MappedPort> MeshPortsOf(RoutedName name, RoutedService service)
     {
         var mesh = service.Http?.MeshPorts ?? [];
@@ -38,5 +38,5 @@ internal sealed class NameBackends(NetworkView view)
             .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == name.Spec.Network));
 }
 
-/// <param name="IsPublished">new connections may go to it</param>
+/// <param name="IsPublished">the task may receive new connections</param>
 internal sealed record NameBackend(RoutedService Service, RoutedTask Task, NetworkAddress Address, bool IsPublished);

@@ -2,7 +2,6 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>The host settings of a <see cref="NodeNetwork"/>.</summary>
 /// <param name="DataDirectory">the daemon's data directory, as an absolute path</param>
 /// <param name="Binary">path of this program</param>
 /// <param name="DataAddress">IP address for traffic between nodes; if empty, the one that the managers see</param>

@@ -8,10 +8,10 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// The directories of scratch volumes (Kubernetes' emptyDir): <c>TASK/NAME</c> below the root. No runtime knows them as
-/// volumes. Every call can be repeated after a crash.
+/// Manages scratch volumes (Kubernetes' emptyDir). Each is a plain directory, <c>ROOT/TASK/NAME</c>, and is not
+/// registered as a volume with the runtime. All methods are idempotent, so they can be retried after a crash.
 /// </summary>
-/// <param name="agentDirectory">the root is beside it, because a forced leave deletes it while tasks run</param>
+/// <param name="agentDirectory">ROOT is next to this directory, which a forced leave deletes while tasks run</param>
 public sealed class ScratchVolumes(string agentDirectory)
 {
     private const UnixFileMode OwnerOnly = (UnixFileMode)0b111_000_000;
@@ -28,8 +28,8 @@ public sealed class ScratchVolumes(string agentDirectory)
     public string DirectoryOf(TaskId task) => Path.Combine(_root, task.Value);
 
     /// <param name="engineMounts">the engine's mount namespace, if it is not the daemon's</param>
-    /// <param name="pinsSubpaths">calls <see cref="Pin"/>. Set just before an engine starts the container: an earlier
-    /// container may have created or replaced the subpath</param>
+    /// <param name="pinsSubpaths">whether to bind-mount the subpaths. Set it just before the engine starts the
+    /// container, because an earlier container may have created or replaced a subpath</param>
     /// <exception cref="RuntimeException">Rejected: a system call failed</exception>
     public static Task CreateAsync(ImmutableArray<ScratchMount> mounts, string? engineMounts, bool pinsSubpaths) =>
         DedicatedThread.RunIsolatedAsync(() =>
@@ -44,7 +44,7 @@ public sealed class ScratchVolumes(string agentDirectory)
                     }
                     Create(mount);
                     if (pinsSubpaths && mount.Subpath.Length > 0)
-                        Pin(mount);
+                        BindSubpath(mount);
                 }
                 catch (Exception e) when (
                     e is IOException or UnauthorizedAccessException or Win32Exception or TaskAccessException)
@@ -55,7 +55,7 @@ public sealed class ScratchVolumes(string agentDirectory)
             return true;
         });
 
-    /// <summary>None of the task's containers may run.</summary>
+    /// <summary>All of the task's containers must have stopped.</summary>
     /// <exception cref="IOException">some files remain</exception>
     public async Task DeleteAsync(TaskId task, CancellationToken ct)
     {
@@ -86,7 +86,7 @@ public sealed class ScratchVolumes(string agentDirectory)
         var mode = mount.Group is null ? Everyone : Everyone | UnixFileMode.SetGroup;
         if (!Directory.Exists(mount.Directory))
         {
-            // Renamed when it is complete: the task may change the mode of an existing volume.
+            // Prepare it under a temporary name. An existing volume is left alone, as the task may have set its mode.
             var staging = mount.Directory + "~";
             Directory.CreateDirectory(Path.GetDirectoryName(mount.Directory)!, OwnerOnly);
             Directory.CreateDirectory(staging);
@@ -107,9 +107,9 @@ public sealed class ScratchVolumes(string agentDirectory)
         return volume.Device != parent.Device;
     }
 
-    /// <summary>Bind-mounts the subpath out of the task's reach. An engine would follow a link that the task has put in
-    /// its place, to any host file.</summary>
-    private static void Pin(ScratchMount mount)
+    /// <summary>Bind-mounts the subpath at a host path that the task cannot change. Otherwise the task could replace
+    /// the subpath with a symbolic link, and the engine would follow that link to any host file.</summary>
+    private static void BindSubpath(ScratchMount mount)
     {
         using var source = OpenSubpath(mount);
         TaskFolder.Unmount(mount.Pin);

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Enforces this node's settings itself: the scheduler's description of the node may be outdated.</summary>
+/// <summary>Enforces the node's settings on the node, because the scheduler's copy of them may be outdated.</summary>
 internal static class PrivilegePolicy
 {
     /// <summary>The host access that this node allows, as reported to the scheduler.</summary>

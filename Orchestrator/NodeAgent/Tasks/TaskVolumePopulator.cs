@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Fills a container's volumes with uploads: files from a client's project, stored as secrets.</summary>
 internal sealed class TaskVolumePopulator(AgentContext agent)
 {
-    /// <summary>Enough to wait out a task that has a file open only briefly.</summary>
+    /// <summary>Enough to succeed if another task has a file open only briefly.</summary>
     private const int Attempts = 3;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
@@ -18,7 +18,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
 
     public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
 
-    /// <summary>Runs just before the start, when a predecessor that writes to the volume has stopped.</summary>
+    /// <summary>Runs just before the container starts, after a previous task that writes there has stopped.</summary>
     /// <param name="task">the assignment as it applies to this container</param>
     /// <returns>a notice for the task; empty if all volumes have their uploads</returns>
     public async Task<string> ApplyAsync(Assignment task, string nameInPod, CancellationToken ct)
@@ -66,7 +66,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
 
     /// <summary>Accepts any generation of the volume: the task's preparation has verified that it is current.</summary>
     private async Task<VolumePopulator> CreatePopulatorAsync(
-        TaskId starting, Mount mount, List<BundleEntry> entries, CancellationToken ct)
+        TaskId startingTask, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {
         var volume = new VolumeReference
         {
@@ -75,7 +75,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
             throw new IOException("the volume does not exist");
         var named = WithTargetNames(entries, mount);
-        var mounted = SubpathsInUse(mount.Source, starting);
+        var mounted = SubpathsInUse(mount.Source, startingTask);
 
         // A container that is not a task may also have the volume's only file mounted.
         if (named is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
@@ -84,16 +84,16 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
     }
 
     /// <param name="volume">its name in the engine</param>
-    private HashSet<string> SubpathsInUse(string volume, TaskId starting) =>
+    private HashSet<string> SubpathsInUse(string volume, TaskId startingTask) =>
     [
         .. from task in Tasks()
-           where task.Assignment.TaskId != starting && task.Status.State is TaskState.Starting or TaskState.Running
+           where task.Assignment.TaskId != startingTask && task.Status.State is TaskState.Starting or TaskState.Running
            from mount in task.Assignment.Template.AllContainers().SelectMany(container => container.Mounts)
            where SubpathMounts.IsSubpath(mount) && EngineNames.Of(task.Assignment.Namespace, mount.Source) == volume
            select mount.Volume!.Subpath,
     ];
 
-    /// <summary>A single file is named by the mount's subpath.</summary>
+    /// <summary>If the upload is a single file, renames it to the mount's subpath.</summary>
     private static List<BundleEntry> WithTargetNames(List<BundleEntry> entries, Mount mount)
     {
         if (entries is not [{ Kind: BundleKind.Regular } file])

@@ -15,7 +15,8 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
                 _leaving.Add(new Removal(progress, state.Members.EffectiveIndex));
     }
 
-    /// <param name="round">a ReadIndex round begun after the commit: a member that acks it knows of the commit</param>
+    /// <param name="round">a ReadIndex round that began after the commit. A member that acknowledges this round has
+    /// learned of the commit</param>
     public void OnCommitted(ulong round)
     {
         foreach (var removal in _leaving)

@@ -4,7 +4,6 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Accepts and reads incoming streams from peers.</summary>
 /// <param name="self">returns this member's current status</param>
 /// <param name="deliver">receives a message and its approximate size; waits while the inbox is full</param>
 public sealed class PeerReceiver(
@@ -40,7 +39,6 @@ public sealed class PeerReceiver(
         return peer;
     }
 
-    /// <summary>Delivers messages until the stream ends.</summary>
     /// <exception cref="InvalidDataException">a frame is invalid</exception>
     /// <exception cref="PeerRefusedException">the sender was removed meanwhile</exception>
     public async Task ReadAsync(Stream stream, PeerHello hello, PeerIdentity peer, CancellationToken ct)

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
 /// Deploys a stack to managers before version 0.4, which cannot validate a whole deployment in a dry run. They preview
-/// one service's planned change (a step) at a time, so a rule across objects is only checked when its request is sent.
+/// each service separately, so a rule that spans several objects is checked only when the real request is sent.
 /// </summary>
 internal static class LegacyDeployment
 {
@@ -16,7 +16,7 @@ internal static class LegacyDeployment
     private const string Secrets = "TaskTemplate.ContainerSpec.Secrets";
     private const string Configs = "TaskTemplate.ContainerSpec.Configs";
 
-    /// <returns>the steps with the managers' responses</returns>
+    /// <returns>the planned steps, with the managers' preview of each service</returns>
     public static Task<StackSteps> PreviewAsync(NamespaceStep ns, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Steps, async step =>
         {
@@ -38,22 +38,22 @@ internal static class LegacyDeployment
     {
         var phases = requests.ToLookup(request => request.Phase);
         var pending = phases[DeploymentPhases.Change].ToList();
-        await RetryWhileProgressingAsync(pending, send, throws: !phases.Contains(DeploymentPhases.Prune));
+        await RetryWhileProgressingAsync(pending, send, throwOnConflict: !phases.Contains(DeploymentPhases.Prune));
         foreach (var request in phases[DeploymentPhases.Prune])
             await send(request);
-        await RetryWhileProgressingAsync(pending, send, throws: true);
+        await RetryWhileProgressingAsync(pending, send, throwOnConflict: true);
         foreach (var request in phases[DeploymentPhases.Finish])
             await send(request);
     }
 
     private static async Task RetryWhileProgressingAsync(
-        List<StackRequest> pending, Func<StackRequest, Task> send, bool throws)
+        List<StackRequest> pending, Func<StackRequest, Task> send, bool throwOnConflict)
     {
         CliException? conflict = null;
-        int before;
+        int pendingBefore;
         do
         {
-            before = pending.Count;
+            pendingBefore = pending.Count;
             foreach (var request in pending.ToList().Where(request => !request.Prerequisites.Any(pending.Contains)))
                 try
                 {
@@ -66,8 +66,8 @@ internal static class LegacyDeployment
                     conflict = e;
                 }
         }
-        while (pending.Count < before);
-        if (throws && pending.Count > 0)
+        while (pending.Count < pendingBefore);
+        if (throwOnConflict && pending.Count > 0)
             throw conflict!;
     }
 
@@ -103,11 +103,12 @@ internal static class LegacyDeployment
         }
     }
 
-    /// <summary>Unlike a mount, a label that needs a new secret or network cannot be left out of a preview.</summary>
-    private static bool NeedsNewObjects(ServiceSpecDto known, StackSteps steps) =>
-        known.Labels?.Keys.Any(GatewayRules.DependsOnProxy) == true
-        && (known.TaskTemplate!.Networks is []
-            || steps.Secrets.Any(secret => secret.Kind != FileStepKind.None && known.UsesSecret(secret.Name)));
+    /// <summary>Whether gateway labels need a network or secret that the deployment has yet to create or update. Such
+    /// labels cannot be omitted from the preview, unlike mounts.</summary>
+    private static bool NeedsNewObjects(ServiceSpecDto spec, StackSteps steps) =>
+        spec.Labels?.Keys.Any(GatewayRules.DependsOnProxy) == true
+        && (spec.TaskTemplate!.Networks is []
+            || steps.Secrets.Any(secret => secret.Kind != FileStepKind.None && spec.UsesSecret(secret.Name)));
 
     private static bool ConflictsOnlyWithinStack(CliException conflict, ServiceStep step, StackSteps steps) =>
         steps.Services.Where(other => other != step).Select(other => other.Name)
@@ -117,10 +118,10 @@ internal static class LegacyDeployment
     /// <summary>The spec without references to objects that do not exist yet, which managers would reject.</summary>
     private static ServiceSpecDto WithExistingObjects(ServiceSpecDto wanted, StackSteps steps)
     {
-        var isNew = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        var newNetworks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         var spec = FileIds.Fill(wanted, FileIds.Existing(steps.Secrets), FileIds.Existing(steps.Configs));
         spec.TaskTemplate!.Networks =
-            [.. (spec.TaskTemplate.Networks ?? []).Where(network => !isNew.Contains(network.Target))];
+            [.. (spec.TaskTemplate.Networks ?? []).Where(network => !newNetworks.Contains(network.Target))];
         return spec;
     }
 
@@ -147,14 +148,14 @@ internal static class LegacyDeployment
 
     /// <summary>A new network, secret or config replaces all tasks, but new content does not rerun a job.</summary>
     private static ServiceChangeDto WithChanges(
-        ServiceChangeDto change, ImmutableArray<SpecChangeDto> more, ServiceSpecDto wanted)
+        ServiceChangeDto change, ImmutableArray<SpecChangeDto> extra, ServiceSpecDto wanted)
     {
         var isJob = wanted.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
         return change with
         {
-            Changes = [.. change.Changes, .. more],
+            Changes = [.. change.Changes, .. extra],
             Replaced = isJob ? 0 : change.Tasks,
-            RunsAgain = isJob && (change.RunsAgain || more.Any(item => item.Before is null)),
+            RunsAgain = isJob && (change.RunsAgain || extra.Any(item => item.Before is null)),
         };
     }
 }

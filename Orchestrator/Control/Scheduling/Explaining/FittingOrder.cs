@@ -40,10 +40,11 @@ internal static class FittingOrder
             : SortBranch(group, [.. nodes], group.GroupRanked, 0);
     }
 
-    /// <summary>Splits nodes by this level's spread preference (e.g. zones), sorts each branch, and merges.</summary>
-    /// <param name="withTasks">the branch's nodes that may have tasks of the group, including ineligible ones</param>
+    /// <summary>Groups the nodes into branches (such as zones) by this level's spread preference, sorts each branch,
+    /// and merges the branches by rank.</summary>
+    /// <param name="nodesWithTasks">the nodes whose tasks count for the branch, including ineligible nodes</param>
     private static List<FittingCandidate> SortBranch(
-        GroupNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> withTasks, int level)
+        GroupNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> nodesWithTasks, int level)
     {
         if (level == group.Request.SpreadKeys.Length)
         {
@@ -51,13 +52,13 @@ internal static class FittingOrder
             return nodes;
         }
         string ValueOf(Candidate candidate) => group.Request.SpreadValueOf(candidate.Node, level);
-        var tasksIn = withTasks.ToLookup(ValueOf, StringComparer.Ordinal);
+        var nodesByBranch = nodesWithTasks.ToLookup(ValueOf, StringComparer.Ordinal);
         var branches = new PriorityQueue<(Queue<FittingCandidate> Nodes, int Tasks), BranchRank>();
-        foreach (var branchGroup in nodes.GroupBy(node => ValueOf(node.Candidate), StringComparer.Ordinal))
+        foreach (var eligible in nodes.GroupBy(node => ValueOf(node.Candidate), StringComparer.Ordinal))
         {
-            Candidate[] branchNodes = [.. tasksIn[branchGroup.Key]];
+            Candidate[] branchNodes = [.. nodesByBranch[eligible.Key]];
             var tasks = branchNodes.Sum(group.TasksOn);
-            var counted = branchGroup.Select(node => node with { TasksInBranches = node.TasksInBranches.Add(tasks) });
+            var counted = eligible.Select(node => node with { TasksInBranches = node.TasksInBranches.Add(tasks) });
             Enqueue(new(SortBranch(group, [.. counted], branchNodes, level + 1)), tasks);
         }
         var merged = new List<FittingCandidate>(nodes.Count);

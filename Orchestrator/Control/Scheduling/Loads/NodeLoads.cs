@@ -6,9 +6,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>
-/// Predicts each node's resource usage: its latest sample, plus estimates ("demands") for the tasks that the sample
-/// does not reflect yet. It does no work until a run (one pass of the scheduler) ranks by usage. Every value derives
-/// from the state and the usage snapshot, so a task that was never stored or has ended leaves no load behind.
+/// Predicts each node's resource usage: its latest sample, plus estimates for the tasks that the sample does not
+/// include yet. Loads are computed only when a scheduling run ranks nodes by usage. They are derived from the cluster
+/// state and the usage snapshot alone, so a task that has ended or was never committed stops counting.
 /// </summary>
 internal sealed class NodeLoads(CandidateTable table)
 {
@@ -20,11 +20,11 @@ internal sealed class NodeLoads(CandidateTable table)
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
-    private TaskDemands _demands = new(UsageSnapshot.Empty.Typical, default);
-    private (double Cpu, double Memory, long Network)? _medianBackground; // median usage outside tasks; null if stale
+    private TaskDemands _taskEstimates = new(UsageSnapshot.Empty.Typical, default);
+    private (double Cpu, double Memory, long Network)? _medianNonTaskUsage; // null if stale
     private LoadVector _minCapacity;
 
-    /// <summary>The loads are current, and each further placement of this run must be added.</summary>
+    /// <summary>Whether the loads were refreshed in this run. If so, the caller must add each new placement.</summary>
     public bool IsActive { get; private set; }
 
     /// <summary>Indexes of nodes whose load changed between runs. Only usage-based strategies read it.</summary>
@@ -51,16 +51,16 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    public TaskDemand DemandOf(SchedulingRequest request) => _demands.Of(request);
+    public TaskDemand DemandOf(SchedulingRequest request) => _taskEstimates.Of(request);
 
     public LoadVector ExpectedUsageOf(ServiceTask task) =>
-        _demands.Measured(task.ServiceId) ?? _demands.Assumed(_state.SpecOf(task).Template);
+        _taskEstimates.Measured(task.ServiceId) ?? _taskEstimates.Assumed(_state.SpecOf(task).Template);
 
     /// <summary>Null if the task is not in its node's latest report.</summary>
     public LoadVector? SampleOf(ServiceTask task) => _usage.Of(task) is { } sample ? LoadVector.Of(sample.Rates) : null;
 
-    public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used +=
-        request.Demand?.Expected ?? _demands.Measured(request.Service) ?? _demands.Assumed(request.Spec.Template);
+    public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used += request.Demand?.Expected
+        ?? _taskEstimates.Measured(request.Service) ?? _taskEstimates.Assumed(request.Spec.Template);
 
     private void Refresh()
     {
@@ -72,16 +72,16 @@ internal sealed class NodeLoads(CandidateTable table)
             Epoch++;
         }
         var changed = UpdateReadings(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
-        var (hasNewDemands, hasNewContainers) = (UpdateDemands(hasNewNodes), UpdateStandalones());
+        var (hasNewEstimates, hasNewContainers) = (UpdateTaskEstimates(hasNewNodes), UpdateStandalones());
         (_lastUsage, _weights) = (_usage, weights);
-        var hasNewBackground = isNewSnapshot || hasNewNodes;
-        if (hasNewBackground)
-            _medianBackground = null;
+        var isMedianStale = isNewSnapshot || hasNewNodes;
+        if (isMedianStale)
+            _medianNonTaskUsage = null;
         foreach (var node in table.All)
         {
             var load = node.Load!;
-            var needsNewBackground = hasNewBackground && load.Reading.Sample is null; // only then is the median used
-            if (hasNewDemands || hasNewContainers || changed[node.Index] || needsNewBackground)
+            var usesStaleMedian = isMedianStale && load.Reading.Sample is null;
+            if (hasNewEstimates || hasNewContainers || changed[node.Index] || usesStaleMedian)
                 load.Baseline = Predict(node);
             if (load.Used != load.Baseline)
                 ChangedNodes.Add(node.Index);
@@ -90,15 +90,15 @@ internal sealed class NodeLoads(CandidateTable table)
     }
 
     /// <returns>whether the estimates for tasks have changed; they depend on the smallest node's capacity</returns>
-    private bool UpdateDemands(bool hasNewNodes)
+    private bool UpdateTaskEstimates(bool hasNewNodes)
     {
         var smallest = hasNewNodes
             ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
             : _minCapacity;
-        var hasNewDemands = smallest != _minCapacity || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
-        if (hasNewDemands)
-            (_minCapacity, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
-        return hasNewDemands;
+        var hasNewEstimates = smallest != _minCapacity || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
+        if (hasNewEstimates)
+            (_minCapacity, _taskEstimates) = (smallest, new TaskDemands(_usage.Typical, smallest));
+        return hasNewEstimates;
     }
 
     private bool UpdateStandalones()
@@ -112,7 +112,7 @@ internal sealed class NodeLoads(CandidateTable table)
         return true;
     }
 
-    /// <returns>by node index, whether the node's sample or tasks (its reading) have changed</returns>
+    /// <returns>for each node index, whether the node's sample or tasks have changed</returns>
     private bool[] UpdateReadings(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
     {
         var changed = new bool[table.Count];
@@ -140,26 +140,26 @@ internal sealed class NodeLoads(CandidateTable table)
     private LoadVector Predict(Candidate node)
     {
         var reading = node.Load!.Reading;
-        var used = reading.Predict(_demands, _state);
+        var used = reading.Predict(_taskEstimates, _state);
         if (reading.Sample is null)
-            used += BackgroundOf(node.Load.Capacity);
+            used += EstimateNonTaskUsage(node.Load.Capacity);
         if (_containersByNode is null)
             return used;
-        // Standalone containers (docker run) that are too new to be fully in the sample are estimated.
+        // Add an estimate for each standalone container (docker run) that started too recently for the sample.
         foreach (var container in _containersByNode[node.Node.Id])
             if (reading.Sample is null || container.Meta.CreatedAt > reading.Sample.At - NodeReading.WarmUp)
-                used += _demands.Assumed(container.Reservations);
+                used += _taskEstimates.Assumed(container.Reservations);
         return used;
     }
 
     /// <summary>Estimates the usage outside tasks on a node without samples: the median of the other nodes.</summary>
-    private LoadVector BackgroundOf(LoadVector capacity)
+    private LoadVector EstimateNonTaskUsage(LoadVector capacity)
     {
-        var (cpu, memory, network) = _medianBackground ??= MedianBackground();
+        var (cpu, memory, network) = _medianNonTaskUsage ??= MedianNonTaskUsage();
         return new((long)(cpu * capacity.Cpu), (long)(memory * capacity.Memory), network, network);
     }
 
-    private (double Cpu, double Memory, long Network) MedianBackground()
+    private (double Cpu, double Memory, long Network) MedianNonTaskUsage()
     {
         NodeLoad[] sampled =
             [.. table.All.ToArray().Select(node => node.Load!).Where(load => load.Reading.Sample is not null)];

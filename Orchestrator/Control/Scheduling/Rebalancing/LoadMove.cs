@@ -4,8 +4,9 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
 /// Decides whether the usage strategy moves a running task, like Kubernetes' descheduler. A score is a node's load in
-/// millionths, without this task. To ignore spikes, a low estimate of the source's score is compared with a high one of
-/// the target's. The scheduler always ranks the target above the source, so no move is worth undoing.
+/// millionths, and excludes this task unless it is added. To ignore spikes, a low estimate for the source is compared
+/// with a high estimate for the target. The scheduler always ranks a move's target above its source, so it has no
+/// reason to move the task back.
 /// </summary>
 /// <param name="Freed">the usage on the source of the task and the tasks that move with it</param>
 /// <param name="Added">their expected usage on the target</param>
@@ -14,12 +15,12 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     /// <summary>A node with this score or more counts as overloaded.</summary>
     public const long HighLoad = 60 * NodeLoad.OnePercent;
 
-    /// <summary>The target must stay this far below the source: more than the usual noise of samples.</summary>
+    /// <summary>The minimum difference between the source's and the target's score. It exceeds sample noise.</summary>
     public const long Margin = 15 * NodeLoad.OnePercent;
 
     private const long MinLoadDrop = 2 * NodeLoad.OnePercent;
 
-    /// <summary>Whether the source's score drops enough. With many small tasks, half an average one suffices.</summary>
+    /// <summary>Whether the source's score drops by 2 percentage points, or by half an average task's load.</summary>
     public static bool JustifiesRestart(long before, long after, int tasks) =>
         before - after >= Math.Min(MinLoadDrop, before / (2 * Math.Max(1, tasks)));
 
@@ -46,7 +47,8 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
             : null;
     }
 
-    /// <summary>A move waits for a usage sample, as after an election. Agents before 0.3 never send one.</summary>
+    /// <summary>A move waits until the node has a usage sample, which may be missing after an election. Agents before
+    /// version 0.3 are exempt, because they never send one.</summary>
     private static bool HasUsableLoad(Candidate node) => node.Load!.Reading.Sample is not null
         || !node.Node.Description.Abilities.HasFlag(AgentAbilities.UsageReports);
 

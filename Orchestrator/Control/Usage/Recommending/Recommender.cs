@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Usage.Recommending;
 
-/// <summary>One resource of a task, in billionths of a core or in bytes; 0 is not set.</summary>
+/// <summary>A task's CPU settings in billionths of a core, or its memory settings in bytes. 0 means not set.</summary>
 public readonly record struct ResourceSetting(long Reservation, long Limit);
 
 public sealed record TaskSizing(ResourceSetting Cpu, ResourceSetting Memory)
@@ -40,7 +40,7 @@ public static class Recommender
     private const long MinMemory = 8 * Mebibyte;
     private const long CpuUnit = 10_000_000;
 
-    /// <summary>From this share of the time at the limit, the measured CPU use understates the demand.</summary>
+    /// <summary>If a task is throttled for this fraction of the time or more, its usage understates its need.</summary>
     private const double ThrottledShare = 0.05;
 
     private const double NearLimitRatio = 0.9;
@@ -91,7 +91,7 @@ public static class Recommender
                 $"A task was at its CPU limit {used.CpuLimited * 100:0}% of the time, so its demand is unknown. Check "
                 + $"again after the limit is raised."));
             reservation = Math.Max(reservation, current.Reservation);
-            // The limit that was reached may have been raised since.
+            // Double the limit only if the peak is near it. Otherwise it may have been raised since the throttling.
             wantedLimit = Math.Max(
                 reservation, used.PeakCpu * 1e9 >= NearLimitRatio * current.Limit ? 2 * current.Limit : 0);
         }
@@ -111,8 +111,8 @@ public static class Recommender
             RoundUp(Math.Max(peak * LimitMargin, peak + MinHeadroom), Mebibyte));
     }
 
-    /// <summary>Keeps the base of an autoscaling percentage: the reservation, or without one the limit. A higher limit
-    /// therefore turns the old limit into a reservation.</summary>
+    /// <summary>An autoscaling percentage refers to the reservation, or to the limit if there is no reservation. That
+    /// amount must not change, so if the limit is raised, the old limit becomes the reservation.</summary>
     private static ResourceSetting KeepAutoscalingBase(ResourceSetting current, ResourceSetting proposed)
     {
         if (current.Reservation > 0)

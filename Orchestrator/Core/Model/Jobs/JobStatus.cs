@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A job's runs and schedule progress.</summary>
 [MessagePackObject]
 public sealed record JobStatus
 {
@@ -19,7 +18,6 @@ public sealed record JobStatus
     public JobRun? Newest => Runs.IsEmpty ? null : Runs[^1];
 }
 
-/// <summary>One execution of a job.</summary>
 [MessagePackObject]
 public sealed record JobRun
 {

@@ -8,13 +8,13 @@ namespace Orchestrator.Manager.Api.Audit;
 /// <param name="Request">the method and path that would make this write alone</param>
 internal sealed record AuditPart(Permission Permission, string Namespace, string Name, string Request);
 
-/// <summary>Collects a request's audit log entry: the outcome, and the target's name, as paths hold ids.</summary>
+/// <summary>Collects a request's outcome and target name for the audit log. The path may contain only an ID.</summary>
 /// <param name="record">writes the entry</param>
 internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> record)
 {
     private int _isComplete;
 
-    /// <summary>Set by a handler whose target follows neither from its changes nor from its request.</summary>
+    /// <summary>Set by a handler if the name cannot be derived from the changes or from the request body.</summary>
     public string? Name { get; set; }
 
     /// <summary>The names of the objects that the request's transaction changes.</summary>

@@ -12,7 +12,7 @@ using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>The backups of volumes. The same routes for the cluster state need a cluster-wide role.</summary>
+/// <summary>Serves the backups of volumes and of the cluster state. The latter need a cluster-wide role.</summary>
 /// <remarks>A run is one backup or restore. A template is a volume name that expands to one volume per slot.</remarks>
 internal sealed class BackupEndpoints(ApiContext context)
 {
@@ -121,7 +121,8 @@ internal sealed class BackupEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
-    /// <param name="acceptsData">the user confirms that a replaced or emptied volume supersedes its snapshots</param>
+    /// <param name="acceptsData">the user confirms that the current data of a replaced or emptied volume is correct,
+    /// and supersedes the data in earlier snapshots</param>
     private async Task StartAsync(HttpContext http, bool acceptsData)
     {
         var manager = context.RequireManager(http);
@@ -131,7 +132,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         {
             var writes = new BackupWrites(manager, state, name);
             runs = writes.Start(acceptsData);
-            // Writing the policy orders this request with the schedule and with other requests.
+            // Updating the policy makes this request conflict with a concurrent scheduled run or another request.
             return runs.Where(run => run.Meta.Version == 0).Select(Change.Create).Prepend(Change.Update(writes.Policy));
         }, http.RequestAborted);
         var latest = manager.State;
@@ -195,7 +196,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         }
     }
 
-    /// <summary>The node that runs restic: the volume's, or else this manager, which has the secrets anyway.</summary>
+    /// <summary>Runs restic on the volume's node, or else on this manager, which already has the secrets.</summary>
     private Node DefaultNode(StateSnapshot state, string ns, string name, BackupRepository repository)
     {
         var copies = BackupCatalog.ActiveCopies(state, ns, name);

@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Parses and authorizes a request to restore volume <c>name</c> from its own or another's backups.</summary>
+/// <summary>Parses and authorizes a request to restore volume <c>name</c>, optionally from another volume.</summary>
 /// <remarks>A restore copies files, or runs a command that loads a dump. See <see cref="RestorePlanner"/>.</remarks>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
 {
@@ -29,12 +29,12 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var command = BackupRequests.Command(dto.Command);
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
-        // If no service uses the target, a temporary (scratch) service loads the dump. It is cloned from sourceTask.
+        // If no service mounts the target volume, a temporary service that is cloned from sourceTask loads the dump.
         var sourceTask = planner.TaskToCloneForScratch(source);
         var run = NewRun(source, writes, command, commandVolume: sourceTask is null ? name : source);
         BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
         if (command.IsEmpty)
-            run = WithoutOwnCommand(planner, run, sourceTask);
+            run = WithDefaultCommand(planner, run, sourceTask);
         if (sourceTask is null || run.Settings.Command.IsEmpty)
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
@@ -62,9 +62,9 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     }
 
     /// <summary>Uses the backup policy's restore command, if there is one. Otherwise files are restored.</summary>
-    private BackupRun WithoutOwnCommand(RestorePlanner planner, BackupRun run, ServiceTask? sourceTask)
+    private BackupRun WithDefaultCommand(RestorePlanner planner, BackupRun run, ServiceTask? sourceTask)
     {
-        // A snapshot may need the tasks' other volumes (siblings), so those that the caller may not restore are noted.
+        // A restore may include the tasks' other volumes, so record which of those the caller may not restore.
         run = planner.WithPolicyCommand(planner.WithForbiddenVolumes(run, IsForbidden), sourceTask);
         if (!run.Settings.Command.IsEmpty)
             CommandAuthorization.Authorize(manager, state, name);

@@ -22,7 +22,6 @@ internal static class AcmeSettingsWrites
         };
     }
 
-    /// <exception cref="ApiException">a value is invalid</exception>
     public static IEnumerable<Change> Update(
         StateSnapshot state, AcmeSettingsDto request, Caller caller, DateTimeOffset now)
     {

@@ -65,7 +65,6 @@ internal sealed class ContainerRequest
             .Select(mode => mode[ContainerModePrefix.Length..]))
         .Distinct();
 
-    /// <summary>Without the networks that every engine has.</summary>
     public IEnumerable<string> Networks => NetworkNames(Body).Where(name => PredefinedNetworks.NameOf(name) is null);
 
     public IEnumerable<string> Volumes => VolumesOf(Body);
@@ -94,7 +93,6 @@ internal sealed class ContainerRequest
         $"Conflict. The container name \"/{name}\" is already in use by container \"{id}\". You have to remove (or "
         + "rename) that container to be able to reuse that name.");
 
-    /// <summary>The body for the engine of the chosen node.</summary>
     public JsonObject ToEngine(string id, string node)
     {
         var body = Body.DeepClone().AsObject();

@@ -3,14 +3,13 @@ using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>Keeps standalone containers on the current copies of their volumes.</summary>
-/// <remarks>A copy is a volume on one node. A copy that replaces another may have a new name on the engine.</remarks>
+/// <summary>Ensures that standalone containers mount the Docker volume that has a volume's current data.</summary>
+/// <remarks>A restore, move or reset replaces the Docker volume with a new copy, which may have another name.</remarks>
 internal static class ContainerVolumes
 {
-    /// <summary>The volume names that were replaced with the names of their copies, separated by commas.</summary>
+    /// <summary>Lists the requested volume names that were rewritten to a copy's name, separated by commas.</summary>
     private const string ResolvedLabel = "swarmnet.volume.names";
 
-    /// <summary>Rewrites the body of a create request to mount the current copies.</summary>
     public static async Task MountCurrentAsync(EngineGuard guard, JsonObject body, CancellationToken ct)
     {
         var resolved = await guard.ResolveAsync(ContainerRequest.VolumesOf(body), ct);
@@ -29,16 +28,16 @@ internal static class ContainerVolumes
         body.Set("Labels", body.Map("Labels").SetItem(ResolvedLabel, string.Join(',', copies.Keys)).ToJson());
     }
 
-    /// <summary>The mounts of an existing container cannot follow a restore, a move or a reset.</summary>
+    /// <summary>Rejects a container whose volume was replaced, because its mounts cannot be changed.</summary>
     /// <param name="container">the engine's inspect response</param>
     public static async Task RequireCurrentAsync(EngineGuard guard, JsonNode container, CancellationToken ct)
     {
         var mounted = ContainerRequest.VolumesOf(container).ToArray();
-        var replaced = container.Field("Config").Field("Labels").Text(ResolvedLabel)
+        var rewritten = container.Field("Config").Field("Labels").Text(ResolvedLabel)
             .Split(',', StringSplitOptions.RemoveEmptyEntries)
-            // An image that was committed from such a container passes the label on.
+            // Ignore names that the container only inherited from its image: docker commit copies the label.
             .Where(name => mounted.Any(copy => copy.StartsWith($"{name}-", StringComparison.Ordinal)));
-        foreach (var volume in await guard.ResolveAsync(mounted.Union(replaced), ct))
+        foreach (var volume in await guard.ResolveAsync(mounted.Union(rewritten), ct))
         {
             if (volume.Refusal.Length > 0)
                 throw ApiException.Conflict(volume.Refusal);

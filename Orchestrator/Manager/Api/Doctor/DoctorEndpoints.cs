@@ -13,7 +13,6 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>Serves this host's checks, the cluster's problems, and configuration advice.</summary>
 internal sealed class DoctorEndpoints(ApiContext context)
 {
     private const int MaxPerKind = 20;

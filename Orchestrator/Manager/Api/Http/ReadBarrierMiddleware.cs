@@ -25,7 +25,7 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
         http.GetEndpoint()?.Metadata.GetMetadata<SkipsReadBarrier>() is null && !AllowsStale(http)
         && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication already ran the barrier
 
-    /// <summary>Tools on a task's socket follow this host's containers, which must work without a quorum.</summary>
+    /// <summary>Tools that watch this host's containers through a task's socket must work without a quorum.</summary>
     private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own
         && http.RequiredPermission() is { Verb: Verb.Read, Kind: "event" or "network" };
 

@@ -20,7 +20,6 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
     public static bool IsSecure(Uri url) => url.Scheme == Uri.UriSchemeHttps
         || (url.Scheme == Uri.UriSchemeHttp && url.IsLoopback);
 
-    /// <summary>Reads the discovery document and the signing keys.</summary>
     /// <exception cref="ApiException">502, with the reason</exception>
     public Task<OpenIdConnectConfiguration> DiscoverAsync() => WithTimeoutAsync(DiscoveryTimeout, async (http, ct) =>
     {
@@ -36,7 +35,6 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
         return metadata.SigningKeys.Count > 0 ? metadata : throw Failed("it publishes no usable signing key");
     }, CancellationToken.None);
 
-    /// <summary>Posts a form with the client's credentials.</summary>
     /// <param name="repeatsClientId">send the id even with Basic auth; Okta rejects it as a second credential</param>
     /// <returns>the members of the response, which may be an OAuth error</returns>
     public Task<Dictionary<string, string>> PostAsync(

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Usage;
 
 internal static class UsageHistoryMapper
 {
-    /// <param name="marks">the service's deployments and scalings</param>
+    /// <param name="marks">the service's deployment and scaling events, which charts show as annotations</param>
     public static UsageHistoryDto Write(Service service, UsageTimeline usage, UsageTimeline marks)
     {
         var sizing = Write(TaskSizing.Of(service.Spec.Template));

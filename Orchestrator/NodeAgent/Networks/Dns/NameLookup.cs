@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// Resolves cluster names and addresses for one client (the origin). Services and tasks have DNS names as in Docker.
-/// A <see cref="DnsServiceName"/> is like a Kubernetes Service; its hosts are the tasks behind it. Pure.
+/// Resolves cluster names and addresses for the client that sent a DNS query. Services and tasks have names as in
+/// Docker. A <see cref="DnsServiceName"/> is like a Kubernetes Service, and has a host record for each task. Pure.
 /// </summary>
 internal static class NameLookup
 {
@@ -16,10 +16,10 @@ internal static class NameLookup
 
     /// <summary>Tries each form of name in order of precedence, and the client's networks in search order.</summary>
     internal static FoundName? Find(DnsOrigin origin, string name) =>
-        WithZoneSuffix(origin, name) // web.shop.svc.cluster.local
-        ?? FirstFound(origin, network => Unqualified(origin, network, name)) // web, tasks.web
-        ?? FirstFound(origin, network => WithNetwork(origin, network, name)) // web.backend
-        ?? WithOwnNamespace(origin, name) // web.shop
+        ResolveWithZoneSuffix(origin, name) // web.shop.svc.cluster.local
+        ?? FirstFound(origin, network => ResolveUnqualified(origin, network, name)) // web, tasks.web
+        ?? FirstFound(origin, network => ResolveWithNetwork(origin, network, name)) // web.backend
+        ?? ResolveWithOwnNamespace(origin, name) // web.shop
         ?? ResolveDnsServer(name);
 
     /// <summary>Whether the name is in the cluster's zone, even with a search domain appended by the client.</summary>
@@ -38,21 +38,23 @@ internal static class NameLookup
         return ReverseLookupServiceName(origin, text) ?? ReverseLookupTask(origin, text);
     }
 
-    /// <summary>Prefers a virtual IP, or a task with the name as its subdomain, to a headless name's others.</summary>
+    /// <summary>Finds the service name with this virtual IP, or the host record of a task that has this address and
+    /// uses the service name as its subdomain.</summary>
     private static string? ReverseLookupServiceName(DnsOrigin origin, string address)
     {
-        string? headless = null;
+        string? headless = null; // a host record of a headless service, used only if there is no other match
         foreach (var network in origin.Networks)
             foreach (var key in network.ServiceNames?.Keys.AsEnumerable() ?? [])
             {
-                var name = ChooseServiceName(origin, network, key)!;
-                if (name.Addresses.IsVirtual && ContainsAddress(name.Addresses, address))
+                var service = ChooseServiceName(origin, network, key)!;
+                if (service.Addresses.IsVirtual && ContainsAddress(service.Addresses, address))
                     return key + FullSuffix;
-                foreach (var (label, host) in name.Hosts.Where(host => ContainsAddress(host.Value.Addresses, address)))
+                var hosts = service.Hosts.Where(host => ContainsAddress(host.Value.Addresses, address));
+                foreach (var (hostName, host) in hosts)
                     if (host.HasSubdomain)
-                        return $"{label}.{key}{FullSuffix}";
-                    else if (!name.Addresses.IsVirtual)
-                        headless ??= $"{label}.{key}{FullSuffix}";
+                        return $"{hostName}.{key}{FullSuffix}";
+                    else if (!service.Addresses.IsVirtual)
+                        headless ??= $"{hostName}.{key}{FullSuffix}";
             }
         return headless;
     }
@@ -70,19 +72,19 @@ internal static class NameLookup
     private static FoundName? FirstFound(DnsOrigin origin, Func<NamedNetwork, FoundName?> find) =>
         origin.Networks.Select(find).FirstOrDefault(found => found is not null);
 
-    private static FoundName? WithZoneSuffix(DnsOrigin origin, string name) =>
+    private static FoundName? ResolveWithZoneSuffix(DnsOrigin origin, string name) =>
         Array.Find(Suffixes, suffix => name.EndsWith(suffix, StringComparison.Ordinal)) is { } zone
-            ? InNamespace(origin, name[..^zone.Length])
+            ? ResolveInNamespace(origin, name[..^zone.Length])
             : null;
 
     /// <summary>
     /// <c>NAME.NAMESPACE</c> is tried after Docker's forms, such as <c>NAME.NETWORK</c>, so those keep their meaning.
-    /// Only the client's own namespace counts, or a namespace named <c>com</c> could capture others' external names.
+    /// Only the client's own namespace matches. Otherwise a namespace named <c>com</c> could hijack external names.
     /// </summary>
-    private static FoundName? WithOwnNamespace(DnsOrigin origin, string name)
+    private static FoundName? ResolveWithOwnNamespace(DnsOrigin origin, string name)
     {
         var isOwn = origin.Networks.Any(network => name.EndsWith($".{network.Namespace}", StringComparison.Ordinal));
-        return isOwn ? InNamespace(origin, name) : null;
+        return isOwn ? ResolveInNamespace(origin, name) : null;
     }
 
     private static FoundName? ResolveDnsServer(string name) =>
@@ -91,10 +93,10 @@ internal static class NameLookup
             : null;
 
     /// <summary>
-    /// In order: a Docker name with a dot (<c>tasks.web</c>), the client's own host name, a Kubernetes-style name, any
-    /// other Docker name. The client's own service may have special addresses: see <see cref="DnsOwnService"/>.
+    /// Precedence: a Docker name with a dot (<c>tasks.web</c>), the client's own host name, a Kubernetes-style name,
+    /// any other Docker name. <see cref="DnsOwnService"/> can override the addresses of the client's own service.
     /// </summary>
-    private static FoundName? Unqualified(DnsOrigin origin, NamedNetwork network, string name)
+    private static FoundName? ResolveUnqualified(DnsOrigin origin, NamedNetwork network, string name)
     {
         var named = network.Names.GetValueOrDefault(name);
         if (origin.Caller?.Service is { } own && named?.Owner == own.Id)
@@ -102,24 +104,25 @@ internal static class NameLookup
         var dockerName = named is null ? null : new FoundName(named);
         if (network.Namespace is not { } ns || (dockerName is not null && name.Contains('.')))
             return dockerName;
-        return OwnHostName(origin, $"{name}.{ns}") ?? ResolveServiceName(origin, network, name, ns) ?? dockerName;
+        return ResolveOwnHostName(origin, $"{name}.{ns}")
+            ?? ResolveServiceName(origin, network, name, ns) ?? dockerName;
     }
 
     /// <param name="name"><c>NAME.NETWORK</c></param>
-    private static FoundName? WithNetwork(DnsOrigin origin, NamedNetwork network, string name) =>
+    private static FoundName? ResolveWithNetwork(DnsOrigin origin, NamedNetwork network, string name) =>
         name.Length > network.Name.Length + 1 && name[^(network.Name.Length + 1)] == '.'
         && name.EndsWith(network.Name, StringComparison.OrdinalIgnoreCase)
-            ? Unqualified(origin, network, name[..^(network.Name.Length + 1)])
+            ? ResolveUnqualified(origin, network, name[..^(network.Name.Length + 1)])
             : null;
 
     /// <param name="qualified"><c>NAME.NAMESPACE</c></param>
-    private static FoundName? InNamespace(DnsOrigin origin, string qualified)
+    private static FoundName? ResolveInNamespace(DnsOrigin origin, string qualified)
     {
         var dot = qualified.LastIndexOf('.');
         if (dot < 0)
             return null;
         var (name, ns) = (qualified[..dot], qualified[(dot + 1)..]);
-        if (OwnHostName(origin, qualified) is { } self)
+        if (ResolveOwnHostName(origin, qualified) is { } self)
             return self;
         foreach (var network in origin.Networks)
         {
@@ -133,7 +136,7 @@ internal static class NameLookup
         return null;
     }
 
-    private static FoundName? OwnHostName(DnsOrigin origin, string qualified) =>
+    private static FoundName? ResolveOwnHostName(DnsOrigin origin, string qualified) =>
         origin.Caller?.Self is { } self && self.Name == qualified ? new FoundName(self.Addresses) : null;
 
     /// <param name="name"><c>NAME</c>, <c>HOST.NAME</c> or <c>_PORT._PROTOCOL.NAME</c></param>
@@ -149,15 +152,15 @@ internal static class NameLookup
             return new FoundName(chosen.Addresses)
             {
                 Alias = chosen.ExternalName,
-                Endpoints = Endpoints(chosen, key, [.. chosen.Ports.Select(port => port.Number).Distinct()]),
+                Endpoints = SrvRecords(chosen, key, [.. chosen.Ports.Select(port => port.Number).Distinct()]),
             };
         var prefix = name[..dot];
         if (Array.Find(chosen.Ports, port => port.Label == prefix) is { } named)
-            return new FoundName(new NamedAddresses([], [])) { Endpoints = Endpoints(chosen, key, [named.Number]) };
+            return new FoundName(new NamedAddresses([], [])) { Endpoints = SrvRecords(chosen, key, [named.Number]) };
         return chosen.Hosts.TryGetValue(prefix, out var host) ? new FoundName(host.Addresses) : null;
     }
 
-    /// <summary>Prefers the client's own stack, but only in its own namespace: stack names may repeat.</summary>
+    /// <summary>Prefers the client's stack, but only in its namespace: another may reuse the stack name.</summary>
     private static DnsServiceName? ChooseServiceName(DnsOrigin origin, NamedNetwork network, string key)
     {
         if (network.ServiceNames?.GetValueOrDefault(key) is not { } candidates)
@@ -168,8 +171,8 @@ internal static class NameLookup
             : candidates[0];
     }
 
-    /// <summary>Without ports the records have port 0: clients such as peer-finder only need the hosts.</summary>
-    private static IEnumerable<DnsEndPoint> Endpoints(DnsServiceName name, string key, int[] ports) =>
+    /// <summary>A service without ports gets port 0, because clients such as peer-finder need only the hosts.</summary>
+    private static IEnumerable<DnsEndPoint> SrvRecords(DnsServiceName name, string key, int[] ports) =>
         from target in TargetsOf(name, key)
         from port in ports.DefaultIfEmpty()
         select new DnsEndPoint(target, port);
@@ -184,7 +187,6 @@ internal static class NameLookup
     }
 }
 
-/// <summary>The records of one name.</summary>
 internal sealed record FoundName(NamedAddresses Addresses)
 {
     /// <summary>The target of its CNAME record; empty if it has none.</summary>

@@ -5,7 +5,8 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Derives the DNS records of service names, which correspond to Kubernetes Services. Pure.</summary>
 internal static class ServiceNameRecords
 {
-    /// <summary>By <c>DNSNAME.NAMESPACE</c>. In a conflict, an object named DNSNAME wins, then the oldest.</summary>
+    /// <summary>Groups the network's service names by <c>DNSNAME.NAMESPACE</c>, in order of precedence: first an object
+    /// whose own name is the DNS name, then the oldest.</summary>
     internal static Dictionary<string, DnsServiceName[]> On(
         RoutedNetwork network, NetworkView view, NameBackends backends) =>
         view.Names.Values.Where(name => name.Spec.Network == network.Id)
@@ -26,7 +27,7 @@ internal static class ServiceNameRecords
             .Select(endpoint => endpoint.PrimaryAddress).OfType<NetworkAddress>(),
     ];
 
-    /// <summary>One host name's record. A task and its replacement may share the name; a serving task wins.</summary>
+    /// <summary>If a task and its replacement share the host name, the record prefers the one that serves.</summary>
     private static DnsHost HostRecord(IEnumerable<NameBackend> tasks, RoutedName name, RoutedNetwork network)
     {
         var best = tasks.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
@@ -35,7 +36,7 @@ internal static class ServiceNameRecords
             best.First().Task.Subdomain.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>Resolves to the virtual IP; if headless, to the tasks that take connections (published).</summary>
+    /// <summary>The name resolves to its virtual IP or, if it is headless, to tasks that accept connections.</summary>
     private static DnsServiceName Of(RoutedName name, RoutedNetwork network, NameBackends backends)
     {
         var tasks = backends.TasksOf(name).ToArray();

@@ -15,10 +15,10 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
     /// <summary>The first letter of all task interfaces in the router, and of no others.</summary>
     internal const char Prefix = 't';
 
-    /// <summary>The characters of the id that are used: an interface name has at most 15.</summary>
+    /// <summary>How many characters of an ID go into an interface name, which is limited to 15.</summary>
     private const int IdLength = 12;
 
-    /// <summary>The rest of <see cref="IdLength"/> is the index among the task's networks.</summary>
+    /// <summary>Leaves two characters of <see cref="IdLength"/> for the index of the task's network.</summary>
     private const int TaskIdLength = 10;
 
     /// <summary>The kernel's limit for an interface alias, in bytes.</summary>
@@ -101,7 +101,6 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
 
     internal static int Family(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4;
 
-    /// <summary>The source addresses that the task may use.</summary>
     private IEnumerable<IPAddress> AllowedSources() =>
         new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>().Concat(Attachment.OtherAddresses);
 

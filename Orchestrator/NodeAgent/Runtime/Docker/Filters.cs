@@ -3,7 +3,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Builds filters for the engine's list and event requests.</summary>
 internal static class Filters
 {
     public static string Label(ClusterId cluster) => $"{LabelNames.ClusterId}={cluster.Value}";

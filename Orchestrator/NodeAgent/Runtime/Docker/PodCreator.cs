@@ -33,7 +33,7 @@ internal sealed class PodCreator(EngineClient client)
         RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth),
     };
 
-    /// <summary>The default host name is the pause container's id, which the cluster's DNS does not know.</summary>
+    /// <summary>Defaults to the task ID. Docker would use the container's ID, which cluster DNS cannot find.</summary>
     internal static string HostnameOf(RuntimeTask pause) =>
         pause.Container.Hostname.Length > 0 || pause.Networks.IsEmpty || ContainerMapper.SharesNetwork(pause)
             ? pause.Container.Hostname

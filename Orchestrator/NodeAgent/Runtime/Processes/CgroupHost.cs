@@ -16,7 +16,6 @@ internal sealed class CgroupHost
     /// <summary>The cgroups of one task, each as <c>controller:directory</c>; the controller is empty in v2.</summary>
     internal ImmutableArray<string> GroupsOf(TaskId task) => [.. _bases.Select(root => $"{root}/{task.Value}")];
 
-    /// <summary>Names the limits that this host has no controller for.</summary>
     internal IEnumerable<string> Unenforced(ResourceLimits limits)
     {
         if (limits.MemoryBytes > 0 && !Has("memory"))

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>A request body that reports to its deadline whether the client or the task is awaited.</summary>
+/// <summary>A request body that switches the deadline to the client's timeout during each read.</summary>
 internal sealed class TimedRequestBody(Stream body, RequestDeadline deadline) : ForwardStream
 {
     /// <summary>The body is not buffered, so it cannot be sent again.</summary>
