@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>The text, truth value, length and elements of JSON values in templates.</summary>
 internal static class TemplateValues
 {
     private const string NoValue = "<no value>";

@@ -16,7 +16,6 @@ internal abstract record ListFlag(string Name, string Description)
     /// <summary>One-letter name at creation, with its dash.</summary>
     public string? Alias { get; init; }
 
-    /// <summary>Describes the argument of --X-rm in help.</summary>
     public string RemoveHelp { get; init; } = "a value";
 
     public Option CreateOption => Flag.List("--" + Name, Description, Value, Alias).In(Section);

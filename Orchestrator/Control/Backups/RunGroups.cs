@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Consistency groups, like a VolumeGroupSnapshot: volumes that the same tasks write to (siblings) are backed up or
-/// restored together, with one run for each volume. Pure.
+/// Consistency groups, like a VolumeGroupSnapshot. Sibling volumes, which the same tasks write to, are backed up or
+/// restored together. A run is the backup or restore job of one volume, so a group has one run per volume. Pure.
 /// </summary>
 public static class RunGroups
 {
@@ -21,13 +21,13 @@ public static class RunGroups
 
     public static string RunIdOf(BackupRun first, string volume) => $"{StableHash.Of($"{first.Id}/{volume}"):x16}";
 
-    /// <summary>All runs of a group get the same error, so it names its volume.</summary>
+    /// <summary>Prefixes the error with the volume's name, because all runs of a group report the same error.</summary>
     public static string ErrorOf(BackupRun entry, string error) =>
         entry.Group.Length == 0 ? error : $"volume {entry.Volume}: {error}";
 
     /// <summary>
-    /// Finds a volume that earlier backups of this group included, and that these runs lack. A restore takes the newest
-    /// snapshot, so an incomplete backup would hide the complete ones.
+    /// Finds a volume that was in earlier backups of this group but is missing from these runs; null if there is none.
+    /// A restore uses the newest snapshot, so an incomplete backup would shadow the older, complete ones.
     /// </summary>
     public static string? FindMissingVolume(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
@@ -36,10 +36,10 @@ public static class RunGroups
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
         var names = Array.ConvertAll(runs, entry => entry.Volume);
         var siblings = new VolumeSiblings(state, ns);
-        // The earlier members come from the restic repository, because a restored cluster state lacks later runs.
+        // Read the earlier members from the restic repository: a restored cluster state lacks the most recent runs.
         var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>()
             .SelectMany(SnapshotNames.PartnersOf).ToArray();
-        // If no service mounts these volumes, they have no siblings, so the unmounted earlier members count instead.
+        // If no service mounts these volumes, no spec defines siblings. Use the unmounted earlier members instead.
         var ofRemovedService = names.Any(IsMounted) ? [] : earlierMembers.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
             .FirstOrDefault(name => CanJoinGroup(name) && WasInGroup(name));
@@ -55,7 +55,7 @@ public static class RunGroups
             || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 
-    /// <summary>A queued run's group, not stored yet. A backup that stops the tasks also covers the siblings.</summary>
+    /// <summary>Builds a queued run's group without storing it. A backup that stops tasks adds the siblings.</summary>
     public static BackupRun[] Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
         if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop

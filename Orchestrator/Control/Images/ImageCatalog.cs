@@ -17,8 +17,8 @@ public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
     public ImagePlatform Platform => new(Image.Platform.Architecture, Image.Platform.Os, "");
 }
 
-/// <summary>Which nodes have or need pushed images, which clients send to nodes without a registry. Pure.</summary>
-/// <remarks>Each node reports its images in its description. A version of an image is one digest.</remarks>
+/// <summary>Tracks which nodes have or need pushed images: images uploaded to nodes without a registry. Pure.</summary>
+/// <remarks>Each node lists its images in its node description. A version of an image is one digest.</remarks>
 public static class ImageCatalog
 {
     private const string OlderNode = "the node runs an older version of swarmnet";
@@ -55,7 +55,7 @@ public static class ImageCatalog
     }
 
     /// <summary>Resolves pushed tags to digests, because nodes would pull a bare tag from a registry.</summary>
-    /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
+    /// <param name="stored">the current spec, whose images are not resolved again; null for a new service</param>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         if (!HasCopies(state))
@@ -79,7 +79,7 @@ public static class ImageCatalog
         }
         : null;
 
-    /// <summary>A node that was down during a push still reports the earlier version under the tag.</summary>
+    /// <summary>The newest validly signed push. A node that missed a push still reports an older version.</summary>
     public static ImageCopy? Latest(StateSnapshot state, IEnumerable<ImageCopy> copies) => copies
         .Where(copy => copy.Image.TaggedAt > 0).OrderByDescending(copy => copy.Image.TaggedAt)
         .FirstOrDefault(copy => TagSignature.IsValid(state.Cluster, copy.Image));
@@ -99,8 +99,8 @@ public static class ImageCatalog
     public static ImmutableArray<string> NeededImages(StateSnapshot state) =>
         [.. new InUse(state).Images().Select(use => use.Image)];
 
-    /// <summary>The latest push of each tag that a service uses, even if not deployed yet. Without it, the next
-    /// deployment would resolve the tag in a registry, where a third party may own the name.</summary>
+    /// <summary>The latest push of each tag that a service uses. It must be kept even before it is deployed, or the
+    /// next deployment would resolve the tag in a registry, where a third party may own the name.</summary>
     public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
     {
         var tags = state.Services.Values.SelectMany(service => service.Spec.Template.AllImages())
@@ -140,7 +140,6 @@ public static class ImageCatalog
         }
     }
 
-    /// <summary>The pushed images that tasks wait for.</summary>
     public static IEnumerable<(NodeId Node, string Image)> AwaitedByTasks(StateSnapshot state) =>
         FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
             .SelectMany(service => state.TasksOf(service).Values)
@@ -153,13 +152,13 @@ public static class ImageCatalog
             .Where(need => PushedReference.IsPushed(need.Image) && state.Node(need.Node) is { IsReady: true } node
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
 
-    /// <summary>A second copy for each pushed image that services use and that only one node has left.</summary>
+    /// <summary>Chooses a second node for each pushed image that a service uses and only one node has.</summary>
     public static IEnumerable<(NodeId Node, string Image)> NeededSpareCopies(StateSnapshot state)
     {
         var needs = CurrentUses(state).Select(use => (use.Service.Spec, use.Image)).ToList();
         if (needs.Count == 0 || state.Nodes.Count < 2)
             yield break;
-        // A node that is down probably returns with its copy.
+        // Copies on nodes that are down count too, because such a node will probably come back.
         var copies = Copies(state).ToLookup(copy => copy.Name.Digest);
         foreach (var (spec, image) in needs)
         {
@@ -175,7 +174,7 @@ public static class ImageCatalog
         }
     }
 
-    /// <summary>Whether to garbage-collect images: the node has disk pressure, or too many (a label each).</summary>
+    /// <summary>Whether the node has disk pressure or too many pushed images. Each image takes one label.</summary>
     public static bool NeedsGarbageCollection(Node node)
     {
         var labels = node.Description.EngineLabels;
@@ -194,8 +193,8 @@ public static class ImageCatalog
         _ => null,
     };
 
-    /// <summary>Why a client may not push to the node, or null. A namespace's image skips version 0.3, which would let
-    /// the push reuse another namespace's layers; such a node gets a copy when it needs one.</summary>
+    /// <summary>Why a client may not push to the node, or null. An image private to a namespace is not pushed to a 0.3
+    /// node, where the push could reuse another namespace's layers. That node gets a copy on demand instead.</summary>
     public static string? PushSkipReason(Node node, ImageName image) =>
         PrivateImages.OwnerOf(image.Text) is null ? SkipReason(node) : PeerSkipReason(node);
 

@@ -35,7 +35,7 @@ public static class ServiceClaims
     }
 
     /// <summary>Like <see cref="TryAllocate"/>, but grows networks that are full.</summary>
-    /// <param name="growth">the new subnets; commit them last, as other changes require the networks' versions</param>
+    /// <param name="growth">adds subnets; commit it last, because other changes need the old network versions</param>
     public static bool TryAllocateGrowing(
         StateSnapshot state, Service desired, [NotNullWhen(true)] out Service? service,
         out ImmutableArray<Change> growth, [NotNullWhen(false)] out string? problem)
@@ -49,8 +49,8 @@ public static class ServiceClaims
     }
 
     /// <summary>
-    /// When a Kubernetes Service selects another workload, its published ports move there, named after the Service,
-    /// before either spec changes. An update that changes no port must neither undo that move nor fail because of it.
+    /// When a Kubernetes Service selects another workload, its published ports move to that workload before either spec
+    /// changes. They are named after the Service. An update that changes no port must not undo that move or fail on it.
     /// </summary>
     private static bool KeepsMovedPorts(StateSnapshot state, Service desired)
     {
@@ -91,7 +91,7 @@ public static class ServiceClaims
             : null;
     }
 
-    /// <summary>Only for Docker's API: traffic uses the other networks, so a full network is no error.</summary>
+    /// <summary>The ingress VIP is only shown in Docker's API and carries no traffic, so it is optional.</summary>
     private static NetworkAddress? IngressAddress(
         StateSnapshot state, ServiceId service, ImmutableArray<NetworkAddress> others)
     {
@@ -101,7 +101,8 @@ public static class ServiceClaims
             ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
     }
 
-    /// <summary>VIPs of a database's primary replica. Also with dnsrr: cached answers must follow a failover.</summary>
+    /// <summary>Allocates the VIPs of a database's primary replica. A dnsrr service gets them too, because an address
+    /// in a client's DNS cache must still reach the primary after a failover.</summary>
     /// <param name="taken">the service's other virtual addresses</param>
     private static bool TryFindPrimaryAddresses(
         StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> taken,

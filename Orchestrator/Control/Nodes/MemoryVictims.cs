@@ -14,7 +14,7 @@ internal static class MemoryVictims
     /// <summary>The minimum time between two evictions, so that the replacement of the first can start.</summary>
     internal static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(15);
 
-    /// <summary>For this long, an evicted task's replacement protects all tasks of its priority or higher on its node.
+    /// <summary>For this long after an evicted task's replacement starts, its node evicts only tasks of lower priority.
     /// Otherwise a task that fits nowhere would move from node to node, or displace the others one by one.</summary>
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
@@ -34,7 +34,7 @@ internal static class MemoryVictims
             return null;
         var gate = new AvailabilityGate(context.State, context.Now); // enforces disruption budgets
         var victims = EligibleVictims(context, node, gate);
-        // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
+        // If evicting all candidates would not free enough memory, something else causes the shortage.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;
         var worst = victims.OrderBy(victim => victim.Level).ThenByDescending(victim => victim.Excess).First();
@@ -45,7 +45,7 @@ internal static class MemoryVictims
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
     }
 
-    /// <summary>The report includes a task that is ending, whose memory may end the shortage.</summary>
+    /// <summary>Whether the report includes a stopping or stopped task, whose memory may end the shortage.</summary>
     private static bool IsReleasingMemory(ReconcileContext context, Node node, UsageReport report)
     {
         var (state, tasks) = (context.State, context.State.TasksOn(node.Id));
@@ -79,7 +79,7 @@ internal static class MemoryVictims
             group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));
     }
 
-    /// <summary>A predecessor that is no longer in the task history may have been evicted.</summary>
+    /// <summary>Whether the task recently replaced an evicted one. A pruned predecessor counts as evicted.</summary>
     private static bool IsInCooldown(ReconcileContext context, ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, Restart: { } restart }
         && task.Status.State.HoldsResources()

@@ -4,7 +4,7 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The scheduler's node cache, sorted by ID. Logs changed nodes, so results for others stay valid.</summary>
+/// <summary>The scheduler's node cache, sorted by ID. It logs changes, so only changed nodes are reranked.</summary>
 /// <remarks>
 /// State snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodePool"/> reads
 /// the <see cref="Journal"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts
@@ -34,7 +34,7 @@ internal sealed class CandidateTable
 
     public int Count => _candidates.Length;
 
-    /// <summary>Changed nodes, in order: index <c>i</c> for new reservations, <c>~i</c> for a node update.</summary>
+    /// <summary>The indexes of changed nodes: <c>i</c> if reservations changed, <c>~i</c> if the node did.</summary>
     public List<int> Journal { get; } = [];
 
     public Candidate this[int index] => _candidates[index];

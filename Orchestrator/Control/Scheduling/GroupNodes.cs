@@ -8,20 +8,17 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The per-node state of a group of identical pending tasks: the service's tasks and failures, affinities, and
-/// dependencies (tasks whose network or volumes they share). Only nodes with such state are <see cref="GroupRanked"/>;
-/// the others keep their cached rank from the <see cref="NodePool"/>. A claim, like a nominated node in Kubernetes,
-/// reserves capacity for a task that cannot be placed until other tasks have stopped.
+/// The per-node scheduling state of a group of identical pending tasks: the service's task and failure counts, its
+/// affinities, and its dependencies (tasks whose network or volumes it shares). Nodes with such state are ranked for
+/// this group and listed in <see cref="GroupRanked"/>. All other nodes keep their cached <see cref="NodePool"/> rank.
 /// </summary>
 internal sealed class GroupNodes
 {
     /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
     public const int FailureThreshold = 3;
 
-    /// <summary>
-    /// The usage strategy adds this load to a node that has all other tasks of the service, and a proportional part to
-    /// a node that has some. An idle node therefore does not become a single point of failure.
-    /// </summary>
+    /// <summary>The usage strategy adds this load to a node that runs all other replicas, and proportionally less for
+    /// fewer replicas. Otherwise an idle node would get every replica and become a single point of failure.</summary>
     private const long AllReplicasPenalty = 75 * NodeLoad.OnePercent;
 
     public static readonly TimeSpan FailureWindow = TimeSpan.FromMinutes(5);
@@ -32,7 +29,7 @@ internal sealed class GroupNodes
     private readonly long _groupId;
     private readonly List<Candidate> _groupRanked = [];
 
-    /// <summary>Per node, the other services of the same database cluster, to spread its members; or null.</summary>
+    /// <summary>Per node, the number of other members of the service's database cluster. Null without any.</summary>
     private readonly Dictionary<Candidate, int>? _databaseMembers;
 
     public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation colocation, RunNetworks networks)
@@ -60,7 +57,7 @@ internal sealed class GroupNodes
 
     public RunNetworks Networks { get; }
 
-    /// <summary>The data location of the current task. Slots of one group may have different volumes.</summary>
+    /// <summary>The nodes with the local data of the task being placed. Replicas may have different volumes.</summary>
     public DataLocation Data { get; set; } = DataLocation.Anywhere;
 
     /// <summary>Admits replacements to nodes under memory or disk pressure. Null without earlier tasks.</summary>
@@ -92,7 +89,7 @@ internal sealed class GroupNodes
             MarkRanked(candidate).AddTasks(count);
     }
 
-    /// <summary>Records a task that is being replaced. It counts for limits, but not for the spread.</summary>
+    /// <summary>Records a task that is being replaced. It counts for per-node limits, but not for spreading.</summary>
     public void AddLeaving(string node)
     {
         if (_table.Find(node) is { } candidate)
@@ -110,7 +107,7 @@ internal sealed class GroupNodes
     /// <returns>the other nodes whose rank this placement has changed</returns>
     public IReadOnlyList<Candidate> Place(Candidate candidate)
     {
-        // Skips one port per failure: a port held by another process would fail every time.
+        // Skip one host port per earlier failure, because a port that another process has bound would fail every time.
         LastGrant = Grants.Choose(this, candidate.Node, candidate.Usage, candidate.FailuresIn(_groupId),
             _dependencies.Choose(candidate));
         Occupy(candidate, LastGrant);
@@ -118,12 +115,12 @@ internal sealed class GroupNodes
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
             MarkRanked(_table[node]);
-        // A soft affinity that all nodes met until now lowers the rank of every node without a match.
+        // If a soft affinity just got its first match, all nodes without a match now violate it and rank lower.
         return unmetBefore != _affinities.UnmetSoftCountWithoutMatch ? _groupRanked : Candidates(changed);
     }
 
-    /// <summary>Reserves capacity for one of the group's tasks on a node where other tasks are stopping.</summary>
-    /// <param name="left">the node's usage after they have stopped</param>
+    /// <summary>Reserves capacity for a task that must wait for others to stop, like a nominated node.</summary>
+    /// <param name="left">the node's usage after those tasks have stopped</param>
     public void Claim(Candidate candidate, NodeUsage left)
     {
         var grant = Grants.Choose(this, candidate.Node, left, skipped: 0, _dependencies.Choose(candidate));
@@ -131,7 +128,7 @@ internal sealed class GroupNodes
         AddToAffinities(candidate);
     }
 
-    /// <summary>Counts an earlier claim of the service, whose resources are in the node's usage already.</summary>
+    /// <summary>Counts an earlier <see cref="Claim"/>, whose resources are already part of the node's usage.</summary>
     public void AddClaim(Candidate candidate)
     {
         MarkRanked(candidate).AddTasks(1);
@@ -150,7 +147,7 @@ internal sealed class GroupNodes
 
     public bool MeetsAffinities(Candidate candidate) => _affinities.AreMet(candidate);
 
-    /// <summary>Also null if a node is rejected only because an affinity does not parse.</summary>
+    /// <summary>Null if all affinities are met, or if the node is rejected only for an unparsable affinity.</summary>
     public Affinity? UnmetAffinity(Candidate candidate) => _affinities.FirstUnmet(candidate);
 
     public bool MeetsDependencies(Candidate candidate) => _dependencies.AreMet(candidate);
@@ -158,25 +155,26 @@ internal sealed class GroupNodes
     /// <summary>Call only for a node with an unmet dependency.</summary>
     public Sources UnmetDependency(Candidate candidate) => _dependencies.FirstUnmet(candidate)!;
 
-    /// <summary>Lower is better. Dependencies that have their even share of tasks count as an unmet rule.</summary>
+    /// <summary>Lower is better.</summary>
     public GroupRank RankOf(Candidate candidate)
     {
         var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_groupId));
-        var unmet = rank.SoftViolations + _affinities.UnmetSoftCount(candidate)
+        // It is a soft violation if the dependency's tasks on this node already have their even share of the group.
+        var violations = rank.SoftViolations + _affinities.UnmetSoftCount(candidate)
             + (_dependencies.IsFull(candidate) ? 1 : 0);
-        // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
-        var usesLoad = Request.Demand is not null; // set only by the usage strategy
-        var spreads = usesLoad ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
+        // The usage strategy spreads only tasks with dependencies, so that each dependency task gets an even share.
+        var isUsageStrategy = Request.Demand is not null;
+        var spreads = isUsageStrategy ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
         var tasks = spreads ? _dependencies.Load(candidate, StayingOn(candidate)) : 0;
-        var penalty = usesLoad && !spreads ? ReplicasPenalty(candidate) : 0;
+        var penalty = isUsageStrategy && !spreads ? ReplicasPenalty(candidate) : 0;
         return new GroupRank(
             Failures: failures >= FailureThreshold ? failures : 0,
-            SoftViolations: unmet,
+            SoftViolations: violations,
             TasksOfService: tasks + (_databaseMembers?.GetValueOrDefault(candidate) ?? 0),
             CachedRank: rank with { SoftViolations = 0, Share = rank.Share + penalty });
     }
 
-    /// <param name="rank">the node's rank in the pool</param>
+    /// <summary>Converts the cached pool rank of a node that is not in <see cref="GroupRanked"/>.</summary>
     public GroupRank RankOfPoolRanked(NodeRank rank) =>
         new(0, rank.SoftViolations + _affinities.UnmetSoftCountWithoutMatch, 0, rank with { SoftViolations = 0 });
 

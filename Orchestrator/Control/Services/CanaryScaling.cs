@@ -2,22 +2,22 @@ using Orchestrator.Control.Traffic;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Chooses the slots (replica numbers) to remove during a canary, so that both revisions serve.</summary>
+/// <summary>Chooses the slots (replicas) to remove when scaling down a canary update, keeping both revisions.</summary>
 internal static class CanaryScaling
 {
-    /// <summary>Also during the promotion or rollback, which removes the extra slot that the old task kept.</summary>
+    /// <summary>Also true during promotion or rollback, which removes the old revision's extra slot.</summary>
     public static bool Applies(Service service) => CanarySplit.IsCanaryStage(service)
         || service.UpdateStatus is { State: UpdateState.RollbackStarted }
         || (service.UpdateStatus is { State: UpdateState.Updating } && CanarySplit.IsRequested(service.Spec));
 
-    /// <param name="tasks">all tasks desired to run, in the order in which their slots would usually be removed</param>
+    /// <param name="tasks">all tasks that should be running, in the usual scale-down order</param>
     /// <param name="replicas">at least 1</param>
     public static HashSet<int> SlotsToRemove(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
-        // Every order below puts the slots to keep first. Ties prefer serving slots, then reverse the removal order.
+        // Each sort below puts the slots to keep first. On a tie, ready slots win, then those usually removed last.
         var slots = tasks.GroupBy(task => task.Slot).Reverse()
             .OrderByDescending(slot => slot.Any(task => task.Status.IsServing)).ToList();
-        if (!CanarySplit.IsCanaryStage(service)) // promoted or rolling back: "new" is the revision that stays
+        if (!CanarySplit.IsCanaryStage(service)) // after promotion or rollback, the current template is the one to keep
             return SlotsBeyond(replicas, slots.OrderByDescending(ServesNew));
         if (service.UpdateStatus!.HasFailed) // the canaries have failed
             return SlotsBeyond(replicas, slots.OrderByDescending(ServesOld));

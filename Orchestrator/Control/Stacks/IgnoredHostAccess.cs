@@ -5,24 +5,24 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Versions 0.1 and 0.2 ignored Compose's <c>privileged</c>, <c>devices</c> and <c>pid</c>. Their services
-/// keep running without these until a node allows them. Pure.</summary>
+/// <summary>Versions 0.1 and 0.2 ignored the Compose keys <c>privileged</c>, <c>devices</c> and <c>pid</c>. Services
+/// created by those versions keep running without that host access until a node allows it. Pure.</summary>
 public static class IgnoredHostAccess
 {
     /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
     public static DateTimeOffset? Until(StateSnapshot state)
     {
-        if (state.Format >= Formats.DataSafety) // the state format of version 0.4, which began to store the time
+        if (state.Format >= Formats.DataSafety) // since version 0.4, the cluster stores the cutoff time
             return state.Cluster?.HostAccessIgnoredUntil;
-        // Otherwise all services count if they may be from 0.1 or 0.2. Version 0.3 set this label when it upgraded.
-        var isUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
-        return !SupportsHostAccess(state) || isUpgraded
+        // In a cluster that started on 0.1 or 0.2, any service may be that old. The upgrade to 0.3 added this label.
+        var wasUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
+        return !SupportsHostAccess(state) || wasUpgraded
             ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
             : null;
     }
 
     /// <param name="requested">the host access that the service's Compose file requests</param>
-    /// <returns>the part that a deployment still ignores; none for a newer service, or once a node allows it</returns>
+    /// <returns>the access that is still ignored; none for a newer service, or once a node allows it</returns>
     public static AgentAbilities Of(StateSnapshot state, Service service, AgentAbilities requested)
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)

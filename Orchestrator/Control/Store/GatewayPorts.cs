@@ -12,16 +12,18 @@ public static class GatewayPorts
     public static GatewaySettings? SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
-    /// <summary>The object's keys (claims) in the store's index: all TCP ports, as the gateway's can change.</summary>
+    /// <summary>The object's keys in the store's port index. Every fixed TCP port is indexed, because the gateway can
+    /// be reconfigured to use any port.</summary>
     public static IEnumerable<string> ClaimsOf(IStoreObject value) =>
         PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
 
-    /// <summary>The index key prefixes under which all objects that may collide are found.</summary>
+    /// <summary>The index key prefixes to scan for objects that may collide with the gateway.</summary>
     public static string[] PrefixesOf(GatewayPlacement gateway) =>
         [$"{PortKeyPrefix}{gateway.HttpPort}/", $"{PortKeyPrefix}{gateway.HttpsPort}/", RangeKeyPrefix];
 
-    /// <summary>If the gateway runs only on some nodes, the scheduler keeps host-mode ports away from those.</summary>
-    /// <returns>a port that the object cannot publish while any domain exists, or 0</returns>
+    /// <summary>If placement constraints limit the gateway to some nodes, host-mode ports do not collide, because the
+    /// scheduler keeps them away from those nodes.</summary>
+    /// <returns>a port of the object that the gateway needs while any domain is routed; 0 if there is none</returns>
     public static uint CollisionOf(IStoreObject value, GatewayPlacement gateway) =>
         value is Service || gateway.Constraints.IsEmpty ? CollisionOf(PortsOf(value), gateway) : 0;
 
@@ -48,7 +50,8 @@ public static class GatewayPorts
         _ => [],
     };
 
-    /// <summary>A dynamically assigned port. Excludes 80 and 443, which version 0.3 checks only in specs.</summary>
+    /// <summary>Whether the cluster assigned the port dynamically. Ports 80 and 443 are excluded, because version 0.3
+    /// detects collisions with them only if the spec lists them.</summary>
     private static bool IsDynamic(PortConfig port, ImmutableArray<PortConfig> specified) =>
         !GatewayPlacement.Default.Uses(port.Protocol, port.Published)
         && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);

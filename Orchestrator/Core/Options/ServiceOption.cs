@@ -10,7 +10,7 @@ public abstract class ServiceOption(string label)
 
     public abstract OptionType Type { get; }
 
-    /// <summary>Written as a label value. Null if no value is equivalent to an absent label.</summary>
+    /// <summary>The default as label text. Null if an absent label has no equivalent value.</summary>
     public abstract string? Default { get; }
 
     /// <summary>The flag of <c>service create</c> and <c>service update</c>, with its dashes.</summary>
@@ -21,7 +21,7 @@ public abstract class ServiceOption(string label)
 
     public string DisplayName => $"label {label} ({Flag})";
 
-    /// <summary>The label is part of the task template. Changing this for a released option replaces tasks.</summary>
+    /// <summary>The option is part of the task template. Changing this after a release would replace tasks.</summary>
     public bool ReplacesTasks { get; init; }
 
     public bool JobsOnly { get; init; }
@@ -43,7 +43,8 @@ public abstract class ServiceOption(string label)
 
     public bool IsSet(ServiceSpec spec) => TextIn(spec) is not null;
 
-    /// <summary>Whether the value enables the option, so it counts for template, requirements and conflicts.</summary>
+    /// <summary>Whether the value enables the option. A disabled option is left out of the task template, and its
+    /// requirements and conflicts are not checked.</summary>
     public abstract bool IsActive(string text);
 
     /// <returns>an error message, or null if the label is absent or valid</returns>
@@ -59,10 +60,8 @@ public sealed class ServiceOption<T>(string label, OptionType<T> type, string? d
 {
     private readonly T _default = defaultText is null ? type.Empty : type.Parse(defaultText).Value;
 
-    /// <summary>
-    /// Keyed by the identity of the label's value, so an entry cannot go stale, is shared by copies of a spec, and is
-    /// collected with them. Enumerations have no cache: comparing a few strings is cheaper.
-    /// </summary>
+    /// <summary>Parsed values, keyed by the label's string instance. An entry therefore cannot go stale, is shared by
+    /// copies of a spec, and is collected with them. Null for an enum option, which is cheaper to parse.</summary>
     private readonly ConditionalWeakTable<string, StrongBox<T>>? _cache = type.Choices.IsEmpty ? [] : null;
 
     public override OptionType Type => type;

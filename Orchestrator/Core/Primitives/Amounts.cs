@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Formats memory and CPU amounts for display.</summary>
 public static class Amounts
 {
     private const long Billion = 1_000_000_000;

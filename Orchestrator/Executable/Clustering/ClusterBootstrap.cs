@@ -7,7 +7,6 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Bootstraps a new cluster: its CA, join tokens and first manager.</summary>
 internal sealed class ClusterBootstrap(
     CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec, string unlockKey) : IDisposable
 {

@@ -5,7 +5,6 @@ using Orchestrator.Manager.Usage;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Reads the leader's usage snapshot for the API.</summary>
 /// <param name="getDispatcher">null unless this manager is the leader</param>
 internal sealed class UsageSource(Func<Dispatcher?> getDispatcher, UsageRelay relay) : IUsageSource
 {

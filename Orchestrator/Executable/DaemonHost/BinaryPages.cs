@@ -44,7 +44,6 @@ internal static class BinaryPages
         }
     }
 
-    /// <param name="smaps">lines of <c>/proc/PID/smaps</c></param>
     /// <returns>the read-only mappings of the binary that equal the file</returns>
     /// <remarks>Pages written before they were protected are anonymous or swapped: unmapping loses them.</remarks>
     internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary)

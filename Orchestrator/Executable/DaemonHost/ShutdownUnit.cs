@@ -21,9 +21,8 @@ internal static partial class ShutdownUnit
     {
         if (!Directory.Exists("/run/systemd/system") || UnitOf(File.ReadLines("/proc/self/cgroup")) is not { } unit)
             return;
-        var (name, script) = (
-            $"{unit[..^".service".Length]}-shutdown",
-            Path.Combine(Path.GetDirectoryName(context.Options.SocketPath)!, "shutdown.sh"));
+        var name = $"{unit[..^".service".Length]}-shutdown";
+        var script = Path.Combine(Path.GetDirectoryName(context.Options.SocketPath)!, "shutdown.sh");
         try
         {
             DurableFile.Replace(script, Encoding.UTF8.GetBytes(ScriptFor(unit)));

@@ -51,7 +51,6 @@ internal sealed class RouteHealth
 
     private string SetPortRemedy => $"set the port with swarmnet service update --domain-port PORT {Name}";
 
-    /// <summary>The target ports: the route's own, else those of the ready tasks, else the spec's.</summary>
     public int[] PortsOf(HttpRoute route)
     {
         if (route.RedirectTo.Length > 0)

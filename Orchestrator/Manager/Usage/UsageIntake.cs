@@ -4,7 +4,7 @@ using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Manager.Usage;
 
-/// <summary>Collects the nodes' usage reports and publishes snapshots. A session never waits for it.</summary>
+/// <summary>Aggregates the nodes' usage reports into snapshots in the background, so sessions never block.</summary>
 internal sealed class UsageIntake
 {
     private const int SnapshotsPerPeriod = 5;
@@ -40,21 +40,21 @@ internal sealed class UsageIntake
 
     public async Task RunAsync(CancellationToken ct)
     {
-        var earliest = TimeSpan.Zero;
+        var nextSnapshotAt = TimeSpan.Zero;
         while (true)
         {
             var period = _current.Period;
             var interval = period / SnapshotsPerPeriod > MinInterval ? period / SnapshotsPerPeriod : MinInterval;
             await _received.WaitAsync(period + interval, ct);
-            var early = earliest - Elapsed;
-            if (early > TimeSpan.Zero)
-                await Task.Delay(early, _context.Time, ct);
-            earliest = Elapsed + interval;
+            var delay = nextSnapshotAt - Elapsed;
+            if (delay > TimeSpan.Zero)
+                await Task.Delay(delay, _context.Time, ct);
+            nextSnapshotAt = Elapsed + interval;
             foreach (var (node, _) in _inbox)
                 if (_inbox.TryRemove(node, out var received))
                     _aggregator.Add(received);
             _current = _aggregator.Snapshot(_context.Store.Current, _context.Now, Elapsed);
-            if (_current.Period != period)
+            if (_current.Period != period) // the sessions must send the new reporting period to their nodes
                 await _sessions.WakeInBatchesAsync(_sessions.Nodes);
         }
     }

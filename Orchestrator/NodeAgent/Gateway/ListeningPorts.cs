@@ -5,7 +5,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Finds the listening TCP ports in the network namespace of a process.</summary>
+/// <summary>Finds the listening TCP ports and their connections in the network namespace of a process.</summary>
+/// <remarks>A <c>table</c> parameter holds the lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c>.</remarks>
 internal static class ListeningPorts
 {
     /// <summary>TCP states, as <c>/proc/net/tcp</c> shows them.</summary>
@@ -47,17 +48,16 @@ internal static class ListeningPorts
     public static bool AreInUse(int pid, bool onlyUnserved) =>
         ReadTable(pid) is { } table && AreInUse(table, onlyUnserved);
 
-    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
     {
         var connections = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => IsOpen(state));
         return connections.Any(ListeningIn(table).ToHashSet().Contains);
     }
 
-    /// <summary>The peer addresses of proxied requests. Proxies close idle connections before a task stops.</summary>
+    /// <summary>The remote addresses of open proxy connections. Each of them carries a request, because proxies close
+    /// their idle connections before a task stops.</summary>
     public static IEnumerable<string> ProxiedRequestsOf(int pid) => ProxiedRequestsIn(ReadTable(pid) ?? []);
 
-    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<string> ProxiedRequestsIn(IReadOnlyCollection<string> table)
     {
         var listening = ListeningIn(table).ToHashSet();
@@ -67,7 +67,6 @@ internal static class ListeningPorts
         static bool IsRequest(string state, string queues) => state == Established || IsUnserved(state, queues);
     }
 
-    /// <param name="table">lines of <c>/proc/PID/net/tcp</c> and <c>tcp6</c></param>
     public static IEnumerable<uint> ListeningIn(IEnumerable<string> table) =>
         PortsOf(table, (state, _) => state == Listening);
 
@@ -89,10 +88,10 @@ internal static class ListeningPorts
 
     private static bool IsOpen(string state) => Open.Contains(state);
 
-    /// <summary>Not accepted yet, or has queued data. Ignores a lone FIN: vanished clients never ACK it.</summary>
+    /// <summary>Whether a connection waits to be accepted or has queued data.</summary>
     private static bool IsUnserved(string state, string queues)
     {
-        if (Closing.Contains(state))
+        if (Closing.Contains(state)) // a queued FIN alone does not count, because a dead client never acknowledges it
             return !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal);
         var hasQueuedData = queues != EmptyQueues && (state == Listening || IsOpen(state));
         return state == SynReceived || hasQueuedData;

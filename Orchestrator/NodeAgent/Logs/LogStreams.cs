@@ -7,11 +7,11 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Logs;
 
-/// <summary>Uploads each requested log within the session, for 0.2 managers, which lack node streams.</summary>
+/// <summary>Uploads task logs to version 0.2 managers, which request them in the session, not by a stream.</summary>
 internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
 {
-    /// <summary>Requests above the limit get an error. Above this multiple of the limit, they are ignored.</summary>
-    private const int Overload = 2;
+    /// <summary>Requests above MaxStreams get an error. Above MaxStreams times this factor, they are ignored.</summary>
+    private const int OverloadFactor = 2;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, OpenStream> _streams = new(StringComparer.Ordinal);
@@ -24,7 +24,7 @@ internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners
         {
             if (_closed || _streams.ContainsKey(request.RequestId))
                 return;
-            if (_streams.Count >= agent.Options.MaxStreams * Overload)
+            if (_streams.Count >= agent.Options.MaxStreams * OverloadFactor)
             {
                 LogTooMany(_streams.Count, request.RequestId);
                 return;

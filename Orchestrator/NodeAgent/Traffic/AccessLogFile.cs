@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <summary>An open file of the access log. It stays readable when it is renamed or deleted.</summary>
 internal sealed class AccessLogFile(SafeFileHandle handle) : IDisposable
 {
-    /// <summary>Longer fields are truncated, which bounds the size of a frame.</summary>
+    /// <summary>Longer fields are truncated, which bounds the size of an entry sent to another node.</summary>
     public const int MaxFieldLength = 2048;
 
     /// <summary>Longer lines are skipped.</summary>
@@ -19,14 +19,14 @@ internal sealed class AccessLogFile(SafeFileHandle handle) : IDisposable
 
     public DateTimeOffset WrittenAt => File.GetLastWriteTimeUtc(handle);
 
-    /// <summary>Its current index in <see cref="AccessLogFiles.Names"/>; -1 once it is deleted.</summary>
+    /// <summary>The file's current rotation index in <see cref="AccessLogFiles.Names"/>; -1 once deleted.</summary>
     public int Generation => AccessLogFiles.Names.IndexOf(
         Path.GetFileName(new FileInfo($"/proc/self/fd/{handle.DangerousGetHandle()}").LinkTarget ?? ""));
 
     /// <returns>null if the file is missing or empty</returns>
     public static AccessLogFile? Open(string directory, int generation)
     {
-        // The directory belongs to the unprivileged proxy. A named pipe, whose length is 0, would block the opening.
+        // The unprivileged proxy owns the directory and could plant a FIFO, which would block open. Its length is 0.
         var file = new FileInfo(Path.Combine(directory, AccessLogFiles.Names[generation]));
         try
         {

@@ -85,7 +85,6 @@ internal sealed class RaftLog
         _inFlight = Math.Min(_inFlight, index - 1);
     }
 
-    /// <summary>Returns the entries that have not been passed to a flush yet.</summary>
     public ImmutableArray<LogEntry> TakeUnflushed()
     {
         var first = _submitted + 1;

@@ -74,7 +74,6 @@ public sealed class ReceivedSnapshot : IDisposable
         Length += chunk.Bytes.Length;
     }
 
-    /// <summary>The whole snapshot, checked.</summary>
     /// <exception cref="LogException">the snapshot is corrupt; the received file is deleted</exception>
     internal StoredSnapshot Complete()
     {

@@ -42,7 +42,7 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
     public bool Has(TaskFileSpecDto request) =>
         (Config.Spec.Data ?? default).Span.SequenceEqual((request.Data ?? default).Span);
 
-    /// <summary>The managers authorize a write by the label, so the content must be that object.</summary>
+    /// <summary>Checks that the content matches the origin label, because managers authorize writes by label.</summary>
     /// <exception cref="ComposeException">the config was changed by hand</exception>
     public Manifest Read() =>
         ManifestReader.Read([new ManifestFile(Source, (Config.Spec.Data ?? default).ToArray())]) is [var only]

@@ -59,7 +59,7 @@ internal sealed record StackState
     public static async Task<StackState> ReadAllAsync(Invocation run, CancellationToken ct) => new()
     {
         Names = await RequireNamesAsync(run, ct),
-        // Before the services: a concurrent "apply" stores its objects last, so those that are read have their service.
+        // Read configs before services: a concurrent "apply" writes its configs last, so their services already exist.
         Configs = await run.Api.ListFilesAsync(TaskFileClient.Config, null, ct),
         Services = await run.Api.ListServicesAsync(null, withStatus: false, ct),
         Networks = await run.Api.ListNetworksAsync(null, ct),
@@ -78,7 +78,7 @@ internal sealed record StackState
     public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
         this with { ChangedSecrets = await ChangedSecretsAsync(run, plan.Secrets, Secrets, ct) };
 
-    /// <summary>None before version 0.3, which has no service names.</summary>
+    /// <summary>Returns an empty list from daemons before version 0.3, which have no service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
         Invocation run, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
         () => run.Api.ListVisibleServiceNamesAsync(filters, ct),
@@ -108,14 +108,14 @@ internal sealed record StackState
         return changed.ToImmutable();
     }
 
-    /// <summary>The API never returns secret data, so this sends a no-op update, which fails if it differs.</summary>
+    /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
     public static async Task<bool> HasSameDataAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
     {
         if ((wanted.Driver ?? secret.Spec.Driver) is not null)
             return wanted.Driver?.Name == secret.Spec.Driver?.Name
                 && StackSteps.IsSame(wanted.Driver?.Options, secret.Spec.Driver?.Options);
-        // Only a label allows an empty secret. The update below cannot tell: the daemon takes empty data as omitted.
+        // The update below cannot compare empty data, which the daemon treats as omitted. An empty secret has a label.
         if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;
         var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };

@@ -33,7 +33,6 @@ internal sealed class MoveWatcher(Invocation run)
         _ => $"{move.Phase} to move to {move.To}",
     } + (move.Message is null ? "" : $": {move.Message}");
 
-    /// <summary>Follows the moves of a node's drain to their end.</summary>
     /// <returns>whether all volumes have moved</returns>
     public async Task<bool> FollowDrainAsync(string node, CancellationToken ct)
     {

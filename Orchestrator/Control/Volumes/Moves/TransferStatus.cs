@@ -1,12 +1,13 @@
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>One attempt to copy a volume to another node, in passes. In memory only: lost with leadership.</summary>
+/// <summary>One attempt to copy volumes to another node in incremental passes.</summary>
+/// <remarks>The status exists only in the leader's memory, so a leadership change loses it.</remarks>
 public sealed record TransferStatus
 {
     /// <summary>A step is running: opening the streams, starting the receiver, or a copy pass.</summary>
     public bool IsBusy { get; init; } = true;
 
-    /// <summary>The receiver was allowed to write.</summary>
+    /// <summary>The receiver has been started, and may have written to the target volumes.</summary>
     public bool IsStarted { get; init; }
 
     /// <summary>The number of copy passes begun.</summary>
@@ -26,13 +27,13 @@ public sealed record TransferStatus
     /// <summary>When the latest frame arrived, or the step began.</summary>
     public DateTimeOffset ActiveAt { get; init; }
 
-    /// <summary>Set when the attempt has ended.</summary>
+    /// <summary>Null unless the attempt has failed.</summary>
     public string? Error { get; init; }
 
     /// <summary>The node that reported the error, or whose connection was lost.</summary>
     public NodeId? FailedNode { get; init; }
 
-    /// <summary>Another attempt would fail too.</summary>
+    /// <summary>The error is permanent, so a retry would fail too.</summary>
     public bool IsFatal { get; init; }
 
     public TransferStatus Starting(TransferCommand command, DateTimeOffset now) => this with

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A domain whose certificates, and those of all names under it, are ordered by DNS-01 through lego.</summary>
+/// <summary>A domain whose certificates, including its subdomains', are ordered with lego by ACME DNS-01.</summary>
 [MessagePackObject]
 public sealed record DnsDomain
 {
@@ -12,11 +12,11 @@ public sealed record DnsDomain
     /// <summary>The code of one of lego's DNS providers.</summary>
     [Key(1)] public required string Provider { get; init; }
 
-    /// <summary>The secret version with lego's environment. It controls a process on managers, so only an
-    /// administrator's request changes this ID.</summary>
+    /// <summary>The secret version that holds lego's environment variables. They control a process on the managers, so
+    /// only an administrator can change this ID.</summary>
     [Key(2)] public required FileId Secret { get; init; }
 
-    /// <summary>Stored names, or <see cref="Namespaces.All"/>. No other namespace gets an ACME certificate.</summary>
+    /// <summary>Namespaces allowed to get ACME certificates, in stored form, or <see cref="Namespaces.All"/>.</summary>
     [Key(3)] public ImmutableArray<string> AllowedNamespaces { get; init; } = [];
 
     /// <summary>IP:PORT; empty for the resolvers of the leader's host.</summary>

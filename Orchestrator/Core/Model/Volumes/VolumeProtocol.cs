@@ -3,7 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Identifies a copy: a named volume in one node's engine. A copy is current, or stale (replaced).</summary>
+/// <summary>Identifies a copy of a volume, which is the named volume on one node. A copy is current while it holds the
+/// live data. It becomes stale when it is replaced, as in a reset or a failover.</summary>
 [MessagePackObject]
 public sealed record VolumeReference
 {
@@ -15,7 +16,7 @@ public sealed record VolumeReference
     /// <summary>The ID that the volume's label must have; empty if the name alone identifies the volume.</summary>
     [Key(2)] public string Id { get; init; } = "";
 
-    /// <summary>Orders the copies of a name: about when this one last became current or stale, in Unix ms.</summary>
+    /// <summary>Orders a volume's copies: roughly when this copy last became current or stale, in Unix ms.</summary>
     [Key(3)] public long Generation { get; init; }
 
     public static VolumeReference To(Volume volume) => new()
@@ -27,11 +28,11 @@ public sealed record VolumeReference
     public bool Matches(EngineVolume? found) =>
         found is not null && (Id.Length == 0 || found.Id == Id) && !IsSuperseded(found);
 
-    /// <summary>The copy was replaced, which the managers do not know because their state was restored.</summary>
+    /// <summary>The node marked the copy stale later than the managers know, as after a cluster restore.</summary>
     public bool IsSuperseded(EngineVolume? found) =>
         found?.Identity is { IsStale: true } identity && identity.Generation > Generation;
 
-    /// <summary>The copy became current in a later generation than the managers know. It must not be deleted.</summary>
+    /// <summary>The node marked the copy current later than the managers know, so it must not be deleted.</summary>
     public bool HasBecomeCurrent(EngineVolume? found) =>
         found?.Identity is { IsStale: false } identity && identity.Generation > Generation;
 
@@ -44,8 +45,8 @@ public sealed record VolumeReference
 }
 
 /// <summary>
-/// All pending removals and identity updates of a node; replaces the previous set. Only for agents with
-/// <see cref="AgentAbilities.Volumes"/>, which respond in their <see cref="VolumeInventory"/>.
+/// All pending volume removals and metadata updates for a node. Each message replaces the previous one. It is sent only
+/// to agents with <see cref="AgentAbilities.Volumes"/>, which report results in their <see cref="VolumeInventory"/>.
 /// </summary>
 [MessagePackObject]
 public sealed record VolumeRemovalSet : ManagerMessage

@@ -36,7 +36,7 @@ internal sealed class DryRunRequest(
     /// <inheritdoc cref="DeploymentRequestDto.Unchanged"/>
     public bool IsUnchanged => request is { Action: DeploymentRoutes.UpdateService, Unchanged: true };
 
-    /// <summary>False for the writes of a namespace itself.</summary>
+    /// <summary>False for a request that creates or updates a namespace.</summary>
     public bool IsInNamespace => PermissionCatalog.IsNamespaced(Permission);
 
     private Permission Permission => routes.Find(request.Action ?? "").Metadata.GetRequiredMetadata<Permission>();
@@ -77,7 +77,7 @@ internal sealed class DryRunRequest(
         if (request.Action == DeploymentRoutes.UpdateService)
         {
             var comparison = await CallAsync(scratch, DeploymentRoutes.CompareService, ct);
-            // Clients do not send an unchanged service, so it needs no permission and no admission.
+            // A client would not send an unchanged service, so skip the update's authorization and admission checks.
             _result.Skipped = !request.Force
                 && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0;
             if (_result.Skipped)
@@ -97,7 +97,7 @@ internal sealed class DryRunRequest(
             _result.Warnings = [text];
     }
 
-    /// <summary>Only for an accepted request, whose caller may compare the service.</summary>
+    /// <summary>Call only for an accepted request, because the result reveals the service's changes.</summary>
     public DeploymentResultDto ResultBetween(StateSnapshot before, StateSnapshot after)
     {
         if (request.Action == DeploymentRoutes.UpdateService && before.In(Namespace).ServiceNamed(Name) is { } old
@@ -124,7 +124,7 @@ internal sealed class DryRunRequest(
             http.Request.Headers[RegistryHeader.Name] = credentials;
         foreach (var parameter in endpoint.RoutePattern.Parameters)
             http.Request.RouteValues[parameter.Name] = Name;
-        // Only the previews can skip admission. The write that follows them is reviewed.
+        // Only preview routes honor skipAdmission. The write that follows still goes through admission.
         http.Request.QueryString = new(
             string.Create(CultureInfo.InvariantCulture, $"?skipAdmission=1&version={VersionIn(state)}"));
         foreach (var (key, value) in Wire.Strings(request.Query))

@@ -25,11 +25,11 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 
     private bool UsesContainerd => Image.Field("GraphDriver").Field("Data").Members().Length == 0;
 
-    /// <summary>The same image has another ID in the containerd image store than in the classic one.</summary>
+    /// <summary>Also compares config and layers: the containerd and classic stores assign different IDs.</summary>
     public bool HasContentOf(EngineImage other) => Image.Text("Id") == other.Image.Text("Id")
         || ((UsesContainerd || other.UsesContainerd) && Content().SequenceEqual(other.Content()));
 
-    /// <summary>On a containerd worker the tag time is that of the copying, so the build time is used.</summary>
+    /// <summary>Uses the build time on a containerd worker, where copying an image resets its tag time.</summary>
     public bool IsNewerThan(EngineImage other) =>
         (UsesContainerd && !IsOnManager ? TicksOf(Image.Text("Created")) : BuiltOrTaggedTicks)
         > other.BuiltOrTaggedTicks;
@@ -71,7 +71,7 @@ internal static class ImageCopies
         var existing = present is null ? null : new EngineImage(target, present);
         if (existing is not null && (existing.HasContentOf(source) || existing.IsNewerThan(source)))
             return name;
-        // Pull instead if the source is untrusted, or because an export loses the digest and holds only one platform.
+        // Pull instead of copying if the source is untrusted, or if an export would lack the digest or the platform.
         if (!source.IsOnManager || name.Contains('@')
             || source.Engine.Node!.Description.Platform != target.Node!.Description.Platform)
         {
@@ -102,7 +102,7 @@ internal static class ImageCopies
         }
     }
 
-    /// <summary>Forwards a load, and tags its images again: the classic store records no time for a load.</summary>
+    /// <summary>Forwards <c>docker load</c>, then retags the images: the classic store records no load time.</summary>
     public static async Task LoadAsync(HttpContext http, NodeEngine engine)
     {
         await engine.ForwardAsync(http);

@@ -6,7 +6,6 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Oidc;
 
-/// <summary>Converts and validates the settings of an identity provider.</summary>
 internal static class ProviderMapper
 {
     private const int MaxMappings = 200;

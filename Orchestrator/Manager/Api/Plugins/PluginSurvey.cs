@@ -23,7 +23,6 @@ internal static class PluginSurvey
     private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
 
     /// <param name="name">empty for all plugins</param>
-    /// <returns>this node first, then managers, then workers</returns>
     public static async Task<ImmutableArray<NodePlugins>> RunAsync(
         ApiContext context, ManagerContext manager, IEnumerable<Node> nodes, string name, CancellationToken ct)
     {

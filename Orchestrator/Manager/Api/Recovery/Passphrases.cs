@@ -4,7 +4,6 @@ namespace Orchestrator.Manager.Api.Recovery;
 
 internal static class Passphrases
 {
-    /// <exception cref="ApiException">the passphrase is missing or too long</exception>
     public static string Validate(string? passphrase)
     {
         if (string.IsNullOrEmpty(passphrase))
@@ -14,7 +13,6 @@ internal static class Passphrases
         return passphrase;
     }
 
-    /// <exception cref="ApiException">the passphrase is missing, too long, or too short for a new backup</exception>
     public static string ValidateNew(string? passphrase) => Validate(passphrase).Length >= BackupKey.MinPassphraseLength
         ? passphrase!
         : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.MinPassphraseLength} characters. A backup "

@@ -5,10 +5,11 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>The steps of RFC 8555 for one host and HTTP-01. All throw <see cref="AcmeException"/>.</summary>
+/// <summary>An ACME (RFC 8555) client for one host and HTTP-01. Failures throw <see cref="AcmeException"/>.</summary>
 internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, ECDsa accountKey, TimeProvider time)
 {
-    /// <summary>Keeps <c>replaces</c> after server errors: it is rarely their cause, and avoids rate limits.</summary>
+    /// <summary>After this many failures, an order that gets a 5xx response is retried without <c>replaces</c>. Until
+    /// then the field is kept, because it rarely causes server errors and exempts the order from rate limits.</summary>
     private const int MaxReplaceFailures = 3;
 
     private static readonly TimeSpan FirstPoll = TimeSpan.FromMilliseconds(100);
@@ -138,7 +139,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
         }
         catch (AcmeException e)
         {
-            // The certificate exists, and a new order would count as a duplicate.
+            // Retry the download: the certificate is already issued, and a new order would count as a duplicate.
             throw e.AsTransient();
         }
     }
@@ -148,14 +149,14 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
         foreach (var url in order["authorizations"].Items)
         {
             var authorization = (await PostAsync(url.Text, null, ct)).Json;
-            if (IsOpen(authorization))
+            if (IsPending(authorization))
                 authorization = await ValidateAsync(url.Text, authorization, ct);
             if (authorization["status"].Text is not "valid" and var status)
                 throw status.Length == 0 ? NoStatus("authorization") : ValidationFailure(authorization);
         }
     }
 
-    /// <returns>the authorization once it is decided, or its challenge has failed</returns>
+    /// <returns>the authorization, once it has a final status or its challenge has failed</returns>
     private async Task<AcmeJson> ValidateAsync(string url, AcmeJson authorization, CancellationToken ct)
     {
         try
@@ -169,7 +170,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
                 var response = await PostAsync(url, null, ct);
                 (authorization, retryAfter) = (response.Json, response.RetryAfter);
             }
-            while (IsOpen(authorization) && !HasFailed(ChallengeOf(authorization)));
+            while (IsPending(authorization) && !HasFailed(ChallengeOf(authorization)));
             return authorization;
         }
         catch (Exception e) when (e is OperationCanceledException or AcmeException { IsTimeout: true })
@@ -192,11 +193,11 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
         }
         catch (AcmeException e) when (e.Status == 409)
         {
-            // The previous leader has started it. Let's Encrypt shows the challenge as pending until it is decided.
+            // The previous leader has started the challenge. Let's Encrypt reports it as pending until it completes.
         }
         catch (AcmeException e) when (e.Type == "malformed")
         {
-            // The previous leader may have started it just now.
+            // The previous leader may have just started the challenge.
             if (ChallengeOf((await PostAsync(authorizationUrl, null, ct)).Json)["status"].Text == "pending")
                 throw;
         }
@@ -233,7 +234,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
     private static JsonArray ContactOf(string email) =>
         email.Length == 0 ? [] : new(JsonValue.Create($"mailto:{email}"));
 
-    private static bool IsOpen(AcmeJson authorization) => authorization["status"].Text is "pending" or "processing";
+    private static bool IsPending(AcmeJson authorization) => authorization["status"].Text is "pending" or "processing";
 
     /// <summary>
     /// Some CAs leave the authorization pending after a failed validation. A challenge that is processing may have an

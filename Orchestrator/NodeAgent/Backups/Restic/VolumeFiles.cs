@@ -9,7 +9,7 @@ internal static class VolumeFiles
     private const long UtimeNow = (1 << 30) - 1;
     private const long UtimeOmit = (1 << 30) - 2;
 
-    /// <summary>A program with fewer files may replace all of them in normal operation, as Redis does.</summary>
+    /// <summary>Fewer new files do not indicate a wipe: programs such as Redis routinely replace all theirs.</summary>
     private const int MinRecreatedFiles = 10;
 
     /// <summary>Covers file systems with coarse timestamps.</summary>
@@ -48,7 +48,7 @@ internal static class VolumeFiles
                 throw Failure($"cannot mark {path} as changed");
     }
 
-    /// <summary>A link counts as a file, which ends the search before the link could be followed.</summary>
+    /// <summary>A symbolic link counts as a file, so the search stops before it could follow the link.</summary>
     public static bool HasFiles(string directory)
     {
         var options = new EnumerationOptions { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.None };
@@ -61,8 +61,8 @@ internal static class VolumeFiles
     /// Detects a wiped volume: all files, and at least one directory, were created after the given time. A mail or job
     /// queue also replaces its files, but keeps its directories. False on a file system without creation times.
     /// </summary>
-    /// <param name="byteLimit">files of at least this total size do not count as wiped</param>
-    /// <param name="minBytes">below this total size, one new file suffices, even without a new directory</param>
+    /// <param name="byteLimit">if the files total at least this many bytes, the volume does not count as wiped</param>
+    /// <param name="minBytes">below this total, the minimum file count and the new directory are not required</param>
     public static bool WasRecreated(
         string directory, DateTimeOffset since, long byteLimit, long minBytes, CancellationToken ct)
     {
@@ -87,7 +87,7 @@ internal static class VolumeFiles
         return hasShrunk || (hasNewDirectory && files >= MinRecreatedFiles && bytes < byteLimit);
     }
 
-    /// <summary>Replaces an empty directory atomically and durably, so a directory with entries is complete.</summary>
+    /// <summary>Replaces an empty directory by an atomic, durable rename, so it is never partly restored.</summary>
     public static void Publish(string restored, string directory)
     {
         Flush(restored);

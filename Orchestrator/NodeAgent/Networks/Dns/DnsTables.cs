@@ -33,7 +33,7 @@ internal static class DnsTables
         DnsTable table, NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, SharedNetworkNames shared,
         IEnumerable<TaskNetworks> joining)
     {
-        // Upstreams resolve external names. The node's own settings win, because managers of version 0.2 send none.
+        // Upstream servers resolve external names. Prefer the node's own settings: version 0.2 managers send none.
         var upstreams = joining.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsStandalone));
@@ -44,7 +44,7 @@ internal static class DnsTables
             AddClient(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
             SetOverrides(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
         }
-        // The managers' tasks come last and win: an ended task may still be listed as joining, with a reused address.
+        // The managers' tasks overwrite those entries: a stopped task may still be in `joining` with a reused address.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
@@ -61,7 +61,7 @@ internal static class DnsTables
         {
             var localAddresses = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
             var searchOrder = localAddresses.Select(address => local[address.Network])
-                .OrderByDescending(network => stack.Length > 0 && network.Stack == stack) // its own stack's come first
+                .OrderByDescending(network => stack.Length > 0 && network.Stack == stack) // own stack's networks first
                 .Select(network => shared.ViewKeyOf(network, isStandalone ? network.Namespace : ns)).ToArray();
             foreach (var ip in IpsOf(localAddresses))
             {
@@ -74,7 +74,7 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>Records what makes names resolve differently for this task than for other clients.</summary>
+    /// <summary>Stores the task's own stack, name and service, which change how some names resolve for it.</summary>
     private static void SetOverrides(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
     {
         foreach (var ip in IpsOf(addresses))
@@ -97,7 +97,7 @@ internal static class DnsTables
                 ToDnsAddresses([address], network))
             : null;
 
-    /// <summary>Compose files often list 127.0.0.11 among their servers, which is this server itself.</summary>
+    /// <summary>Omits 127.0.0.11, which Compose files often list as a DNS server, because it is this server.</summary>
     private static DnsClient? UpstreamsOf(ImmutableArray<string> servers, bool hasEngineNetwork, bool isStandalone) =>
         servers.IsEmpty && !hasEngineNetwork && !isStandalone
             ? null
@@ -108,7 +108,7 @@ internal static class DnsTables
     {
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
 
-        // Tasks that share a network only because they publish ports have no names there.
+        // Tasks join the ingress network only to publish ports, so it has no service discovery.
         if (network.Ingress)
             return names;
         var tasks = candidates
@@ -117,11 +117,11 @@ internal static class DnsTables
             .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!)).ToArray();
         AddTaskNames(names, network, tasks);
         var unreadyIps = AddServiceNames(names, network, services, tasks);
-        // After the services: a host name must not hide a service's name, which would bypass its load balancer.
+        // Add host names after service names: a host name that shadowed a service would bypass its load balancer.
         AddHostNames(names, network, tasks);
         AddStandaloneNames(names, network, tasks);
 
-        // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
+        // A virtual IP without ready tasks refuses connections, so add it only if the name has no other address.
         foreach (var ips in unreadyIps)
             if (names[ips.Key] is { V4: [], V6: [] } empty)
                 names[ips.Key] =
@@ -178,7 +178,8 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>Ready tasks, one starting task while none is ready, or all as with publishNotReadyAddresses.</summary>
+    /// <summary>Whether DNS lists the task's address. It lists ready tasks, or one starting task while none is ready.
+    /// With publishNotReadyAddresses, it lists every task that should be running.</summary>
     private static bool IsListed(RoutedService service, RoutedTask task) =>
         task.Serves || task.Id == service.Starting || (service.PublishesNotReady && task.IsDesired);
 
@@ -207,7 +208,7 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>Services and standalone containers may share an alias, whose addresses then vary with tasks.</summary>
+    /// <summary>Merges the addresses of a shared name or alias. The result is not a stable virtual IP.</summary>
     private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses) =>
         names[name] = names.TryGetValue(name, out var others)
             ? new NamedAddresses(
@@ -215,7 +216,7 @@ internal static class DnsTables
                 IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
             : addresses;
 
-    /// <summary>The last alias; null if it is only the task ID or the short container ID (12 hex digits).</summary>
+    /// <summary>The host name is the last alias. Null if that is the task ID or a 12-digit container ID.</summary>
     private static string? HostnameOf(RoutedTask task) => task.Aliases is [.., var name] && name != task.Id.Value
         && (task.Aliases.Length > 1 || name.Length != 12 || !name.All(char.IsAsciiHexDigitLower))
             ? name.ToLowerInvariant()

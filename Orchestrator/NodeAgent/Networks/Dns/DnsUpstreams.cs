@@ -5,8 +5,9 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// Resolves a name outside the cluster. From the client's network namespace, it tries Docker's embedded resolver, then
-/// the client's <c>--dns</c> servers. From the host, it uses those servers, else the engine's, else the host's.
+/// Forwards a query for a name outside the cluster. In the client's network namespace, it tries Docker's embedded DNS,
+/// then the client's <c>--dns</c> servers. On the host, it uses the first of these lists that is not empty:
+/// the client's servers, the engine's servers, the host's servers.
 /// </summary>
 /// <param name="engine">the engine's settings; null on a host whose tasks are processes</param>
 internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>? engine)
@@ -15,7 +16,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
     {
         var servers = DnsServers.Parse(origin.Client?.Servers ?? []);
 
-        // A query sent from the client's namespace can be routed back here. The second time it leaves from the host.
+        // A query forwarded in the client's namespace can loop back to this server. It is then sent from the host.
         if (origin is { Client: { } client, Namespace: { } netns } && !forwarder.HasSent(query))
         {
             var mayUseEngine = client.AsksEngine && (!origin.IsInternal || netns.HasEngineNetwork());
@@ -31,7 +32,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
         if (origin.IsInternal) // the client has only internal networks, and a query from the host could leak data
             return DnsReply.Fail(query.Message.Span, query, DnsReply.Refused);
 
-        // A client's loopback is not the host's.
+        // A loopback address refers to the client's network namespace, so the host cannot reach that server.
         servers = servers.RemoveAll(server => IPAddress.IsLoopback(server.Address));
         if (servers.IsEmpty && engine is not null)
             servers = DnsServers.Parse(engine.Current.Nameservers);

@@ -4,9 +4,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>The nftables table for the allow-lists (NetworkPolicy ingress) of local tasks (interfaces <c>t*</c>). Only
-/// set elements change, never existing rules: a packet that is in a chain while its rules are replaced could miss an
-/// allowed caller, and the refusal would reset a valid connection. Pure.</summary>
+/// <summary>The nftables table that enforces ingress allow-lists (like a NetworkPolicy) for local tasks, whose
+/// interfaces are named <c>t*</c>. Updates change set elements, never existing rules: a packet that traverses a chain
+/// while its rules are replaced could be rejected wrongly, which would reset a valid connection. Pure.</summary>
 /// <param name="Services">ids of the services that have a chain</param>
 internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleElement> Elements)
 {
@@ -14,9 +14,9 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     private const string RemoveTable = $"add table {Table}\ndelete table {Table}\n";
 
     /// <summary>
-    /// Clients of published ports have a mark (see <see cref="RouterRules"/>). Proxies on other nodes have link-local
-    /// addresses, and check the list themselves. Packets from an unknown address are dropped instead of refused: the
-    /// caller may be a new task that this node learns of before the retransmission.
+    /// Accepts clients of published ports, which have a conntrack mark (see <see cref="RouterRules"/>), and link-local
+    /// proxies on other nodes, which enforce the allow-list themselves. Packets from an unknown address are dropped,
+    /// not rejected: the sender may be a new task, and this node may know its address by the time it retransmits.
     /// </summary>
     private const string BaseRules = $$"""
         table {{Table}} {
@@ -46,7 +46,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
 
         """;
 
-    /// <summary>A service's sets: callers allowed on any port, callers allowed on one, and ports open to all.</summary>
+    /// <summary>Each service has sets of callers allowed on any port, caller and port pairs, and open ports.</summary>
     private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6", "open"];
 
     internal static CallerFilter Of(NetworkView view, ImmutableArray<PolicedTask> tasks)

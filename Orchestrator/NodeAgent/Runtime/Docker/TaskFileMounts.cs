@@ -3,7 +3,7 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>Mounts a task's secrets and configs. Docker's <c>Binds</c> (<c>-v</c>) is preferred to <c>Mounts</c>
-/// (<c>--mount</c>), because only a bind can relabel a file for SELinux. Pure.</summary>
+/// (<c>--mount</c>), because only <c>Binds</c> can relabel a file for SELinux. Pure.</summary>
 internal static class TaskFileMounts
 {
     public static IEnumerable<string> Binds(TaskFolder? folder) =>
@@ -20,8 +20,8 @@ internal static class TaskFileMounts
             BindOptions = new Engine.BindOptions { ReadOnlyNonRecursive = true },
         };
 
-    /// <summary>A bind cannot hold a colon. Since Engine 25 it also inherits <c>noexec</c>, which only the remount of
-    /// a non-recursive read-only mount drops.</summary>
+    /// <summary>A path in <c>Binds</c> cannot contain a colon. Since Engine 25, <c>Binds</c> also inherits the
+    /// source's <c>noexec</c> flag. Only a non-recursive read-only mount clears it, by remounting.</summary>
     private static bool NeedsMount(TaskFolder folder, MountedFile file) =>
         file.Target.Contains(':') || (folder.IsNoExec && file.IsExecutable);
 }

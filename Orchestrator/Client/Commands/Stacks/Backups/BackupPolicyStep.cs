@@ -14,7 +14,6 @@ internal sealed partial record BackupPolicyStep(
 
     public bool IsChange => Before is null || Differences.Any();
 
-    /// <summary>One line for each setting that changes.</summary>
     public IEnumerable<string> Differences => Before is null ? [] :
         from pair in Fields(Before).Zip(Fields(Wanted))
         where pair.First.Text != pair.Second.Text
