@@ -15,7 +15,6 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
 
     private readonly PrivilegesDto _privileges = privileges ?? new PrivilegesDto();
 
-    /// <summary>Null if nothing is set.</summary>
     public PrivilegesDto? Privileges =>
         _privileges is { NoNewPrivileges: not true, Seccomp: null, AppArmor: null, SeLinuxContext: null }
             ? null

@@ -5,17 +5,17 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the restic snapshot of a restore: the requested one, or else the newest good one, which has no
-/// <see cref="SnapshotHistory.DefectOf"/>. Partners (volumes that one backup saved as a consistency group) are restored
-/// too if they are still siblings (volumes that the same tasks write to). A copy is a volume's data on one node, and a
-/// lineage is an ID that changes when the data is replaced. A cluster that was restored from a backup (a fork) may
-/// share the repository with its original; <see cref="BackupOwners"/> tells them apart. Pure.
+/// Chooses the restic snapshot to restore: the requested one, or else the newest one without a defect. Volumes that
+/// were backed up in the same consistency group (partners) are restored too, if the same tasks still write to them.
+/// A copy is a volume's data on one node. Its lineage is an ID that changes when the data is replaced. Pure.
+/// <para>A cluster that was restored from a backup is a fork, and may share the repository with its original. A
+/// snapshot's owner rank is 0 for an unrelated cluster, and rises from this cluster's oldest ancestor to itself.</para>
 /// </summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
 
-    /// <summary>False if the caller also restores the other volumes of the tasks.</summary>
+    /// <summary>False if the caller also restores the siblings: the other volumes that the tasks write to.</summary>
     public bool WarnsAboutSiblings { get; init; } = true;
 
     private bool IsFromSameVolume => run.Source == run.Volume;
@@ -24,7 +24,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private BackupOwners Owners => history.Owners;
 
-    /// <returns>the run with its snapshot, and then a new run for each other volume</returns>
+    /// <returns>the run with its chosen snapshot, followed by a new run for each partner volume</returns>
     /// <exception cref="StorageException">no snapshot fits, or a partner cannot be restored</exception>
     public BackupRun[] Decide()
     {
@@ -33,19 +33,19 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
         RequireMatchingCommand(snapshot, isDump);
-        var others = SkipsPartners ? [] : PartnersToRestore(snapshot);
-        var first = run with
+        var partners = SkipsPartners ? [] : PartnersToRestore(snapshot);
+        var mainRun = run with
         {
             Snapshot = snapshot.Id,
             Lineage = IsFromSameVolume ? history.LineageOf(run.Source).LineageAfterRestoreOf(snapshot) : "",
-            Group = others.Count > 0 ? run.Id : "",
+            Group = partners.Count > 0 ? run.Id : "",
         };
         if (!isDump)
-            first = AsFileRestore(first);
-        var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, others);
+            mainRun = AsFileRestore(mainRun);
+        var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, partners);
         foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
-            first = first.WithWarning(warning);
-        return [first, .. others.Select(volume => PartnerRunOf(volume, snapshot))];
+            mainRun = mainRun.WithWarning(warning);
+        return [mainRun, .. partners.Select(volume => PartnerRunOf(volume, snapshot))];
     }
 
     private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
@@ -54,7 +54,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             throw StorageException.Conflict($"snapshot {snapshot.Id[..8]} is a dump: give volume restore the command "
                 + "that reads it with --command, or store that command: swarmnet volume backup --restore-command "
                 + $"COMMAND {BackupCatalog.Arguments(run.Namespace, run.Source)}");
-        // A file snapshot may predate the policy's use of dumps, so only a command from the request is an error.
+        // The policy's restore command is not an error here: the snapshot may predate the policy's use of dumps.
         if (!isDump && run.Settings is { Command.IsEmpty: false, RestoreCommand.IsEmpty: true })
             throw StorageException.Conflict(
                 $"snapshot {snapshot.Id[..8]} holds files, not a dump: restore it without --command");
@@ -76,7 +76,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         return [.. _siblings.Transitive(run.Volume, partners.Contains).Union(orphaned)];
     }
 
-    /// <summary>Only the snapshots link the two volumes, because their service and one of them are gone.</summary>
+    /// <summary>No service mounts either volume, and one has no active copy, so only the snapshots link them.</summary>
     private bool IsOrphaned(string partner)
     {
         string[] both = [run.Volume, partner];
@@ -99,18 +99,18 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + $"{history.DefectOf(run.Source, newest)}. To restore it anyway, add --snapshot {newest.Id[..8]}"
             : $"the repository has no snapshot of volume {run.Source}");
 
-    /// <summary>The default is a guess if other data may be newer. Only the user knows which is right.</summary>
+    /// <summary>Rejects the default snapshot if newer data may exist, because only the user can choose.</summary>
     private void RequireUnambiguous(ResticSnapshot chosen)
     {
         var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
-        if (LaterSuspectSnapshot(chosen) is { } suspect)
+        if (LaterSnapshotAfterDataLoss(chosen) is { } suspect)
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
                 + $"or {good}");
         if (DivergedSnapshot(chosen) is { } diverged)
             throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
                 + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {good}");
-        if (ForkedSnapshot(chosen) is { } other && !Owners.IsOwn(chosen))
+        if (SnapshotOfOtherCluster(chosen) is { } other && !Owners.IsOwn(chosen))
             throw StorageException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
                 + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {good}");
         if (NewerCopyThan(chosen) is { } copy)
@@ -119,32 +119,32 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
                 + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {good}");
     }
 
-    /// <summary>A later snapshot that was taken after a volume was replaced or emptied, perhaps on purpose.</summary>
-    private ResticSnapshot? LaterSuspectSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    /// <summary>A later snapshot of a replaced or emptied volume. The user may have intended that change.</summary>
+    private ResticSnapshot? LaterSnapshotAfterDataLoss(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
         .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsAfterDataLoss(run.Source, s));
 
-    /// <summary>A good snapshot that the original cluster took after it was restored elsewhere.</summary>
+    /// <summary>A good snapshot that an ancestor of this cluster took after the fork.</summary>
     private ResticSnapshot? DivergedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
         .LastOrDefault(s => IsGood(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
 
-    /// <summary>A good snapshot of another cluster, if either one may come from a mere test of a restore.</summary>
-    private ResticSnapshot? ForkedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+    /// <summary>A good snapshot of another cluster, if it or the chosen one may be from a restore rehearsal.</summary>
+    private ResticSnapshot? SnapshotOfOtherCluster(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => IsGood(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
         .LastOrDefault(s =>
             Owners.IsOfUnrelatedFork(chosen) || (Owners.IsOfUnrelatedFork(s) && s.Time > chosen.Time));
 
     private bool IsGood(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
 
-    /// <summary>A stale copy, left by a move or failover. It matters only if the current copy lacks its data.</summary>
+    /// <summary>A stale copy that a move or a failover left behind, and that is newer than the snapshot.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
     {
         if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
         var lineage = SnapshotNames.LineageOf(snapshot);
         var hasFailedOver = active.Warning.Length > 0 && active.Lineage != lineage;
-        if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false })
+        if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false }) // the active copy still has the data
             return null;
         return state.Volumes.StartingWith($"{active.Name}/").Select(row => row.Value)
             .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 })
@@ -193,7 +193,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         if (unreported.Count > 0 && IsFromSameVolume)
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
-        // An undo snapshot is the one that is taken just before a restore.
+        // A safety snapshot exists to undo a restore, so choosing one needs no warning.
         if (!SnapshotNames.IsSafetySnapshot(snapshot) && history.DefectOf(run.Source, snapshot) is { } flaw)
             yield return $"snapshot {snapshot.Id[..8]} {flaw}";
         var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsSafetySnapshot(s), snapshot);

@@ -6,15 +6,17 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The state machine of a run: one volume's backup or restore. Runs for volumes of the same tasks form a group, and
-/// advance together. Each method returns the changes of one transition. Pure; one instance per decision.
-/// <para>A copy is a volume's data on one node; tasks use the active one. A hold is the run's lock on a copy, and
-/// changes in the same transaction as the phase. A lineage is the data's ID, and changes when the volume is wiped.
-/// A dump is a database export, as from pg_dump, which one replica may save or load for all.</para>
+/// The state machine of a run: the backup or restore of one volume. The runs for volumes that the same tasks use form a
+/// group, and advance together. Each method returns the changes of one transition. Pure; one instance per decision.
+/// <para>A copy is a volume's data on one node, and is active while tasks may use it. A run locks each of its copies
+/// with a <see cref="VolumeHold"/>, which changes in the same transaction as the phase.</para>
+/// <para>A lineage is an ID of a volume's data, and changes when the volume is wiped. A dump is a database export, as
+/// from pg_dump. One replica may save or load the dump on behalf of all replicas.</para>
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
 /// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
-/// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
-/// <para>Restore of a dump: Importing. Into a new copy, Stopping, optionally Restoring, and Starting precede it.</para>
+/// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the cutover to that copy.</para>
+/// <para>Restore of a dump into the running task: Importing.</para>
+/// <para>Restore of a dump into a new copy: Stopping, optionally Restoring, then Starting and Importing.</para>
 /// </summary>
 public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
@@ -24,7 +26,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
-    /// <summary>The node has started the tasks again before all snapshots of the backup were saved.</summary>
+    /// <summary>The node resumed the stopped tasks before all snapshots of the backup were saved.</summary>
     public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
         && Runs.Any(entry => entry.Snapshot.Length == 0)
         && Runs.SelectMany(ActiveCopies).Any(copy => copy.Hold is { IsBroken: true });
@@ -32,7 +34,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private Volume? LoadingCopy => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsHeldBy(c, run));
 
     public static bool IsHeldBy(Volume copy, BackupRun run) =>
-        copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == HoldOf(run).Operation;
+        copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == LockOf(run).Operation;
 
     /// <returns>why the node cannot run restic; null if it can</returns>
     public static string? NodeProblemOf(Node? node, string hostname) => node switch
@@ -59,10 +61,10 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return AssignReplica();
         if (runs.Length > RunGroups.MaxVolumes)
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
-        if (ConflictingHold(runs) is { } reason)
+        if (LockConflictOf(runs) is { } reason)
             return Wait(reason);
-        if (Array.Find(runs, entry => ActiveCopies(entry).Length > 1) is { } several)
-            return Fail(MultipleCopiesError(several.Volume));
+        if (Array.Find(runs, entry => ActiveCopies(entry).Length > 1) is { } withSeveralCopies)
+            return Fail(MultipleCopiesError(withSeveralCopies.Volume));
         // A restore into a new copy has its own target node. Any other run of a volume uses the active copy's node.
         var restoresToNewCopy = run.LoadsNewCopy || (run.IsRestore && run.Settings.Command.IsEmpty);
         var node = run.NodeId;
@@ -75,8 +77,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             node = copy.NodeId;
         }
         foreach (var entry in runs)
-            VolumeHolds.Hold(_volumes, ActiveCopies(entry), HoldOf(entry));
-        // A restore has a group only once its snapshots are chosen.
+            VolumeHolds.Hold(_volumes, ActiveCopies(entry), LockOf(entry));
+        // A restore that has a group has already chosen its snapshots, so it skips the phase Preparing.
         return run is { IsRestore: true, Group.Length: > 0 }
             ? BeginDownload(runs)
             : Enter(BackupPhase.Preparing, runs.Select(entry => entry with { NodeId = node }));
@@ -87,20 +89,20 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         if (Runs.Select(CopyProblemOf).FirstOrDefault(problem => problem is not null) is { } error)
             return Fail(error);
-        if (ConflictingHold(Runs) is { } reason)
+        if (LockConflictOf(Runs) is { } reason)
             return Wait(reason);
         Volume[] active = [.. Runs.SelectMany(ActiveCopies)];
         if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
             return BeginStop(active);
         if (run.IsRestore)
-            return SwitchWhenStopped(active);
+            return CutOverWhenStopped(active);
         return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
             ? RequeueIfVolumeAdded() ?? Enter(BackupPhase.Saving, Runs)
             : [];
     }
 
-    /// <summary>A restore also evicts the suspended tasks, which must start again on the new copy.</summary>
-    private ImmutableArray<Change> SwitchWhenStopped(Volume[] active)
+    /// <summary>Evicts the suspended tasks, so that they restart on the new copy, and then cuts over to it.</summary>
+    private ImmutableArray<Change> CutOverWhenStopped(Volume[] active)
     {
         // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
         var reachable = Array.FindAll(active, IsReachable);
@@ -135,7 +137,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
     public ImmutableArray<Change> AfterStep(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
-        // Two failures restart the backup instead of ending it: a replica's failed dump, and data that was emptied.
+        // The backup is retried if a replica's dump has failed, or if the volume's data appears to have been wiped.
         if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry)
             return Enter(retry.Phase, [retry]);
         if (result.IsEmptied && ActiveCopies(run) is [var emptied] && IsHeldBy(emptied, run))
@@ -184,7 +186,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             Runs.Select(r => r.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
         : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(r => r with { Error = error }));
 
-    private static VolumeHold HoldOf(BackupRun entry) => new()
+    private static VolumeHold LockOf(BackupRun entry) => new()
     {
         Table = Table.BackupRuns, Operation = entry.IsFirst ? entry.Id : entry.Group,
         Reason = entry.IsRestore ? "being restored" : "being backed up",
@@ -224,7 +226,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         if (VolumeHolds.JobUsing(state, active.Where(IsReachable)) is { } job)
             return Wait($"the job {state.NameOf(job)} is using the volume");
-        var hold = HoldOf(run);
+        var hold = LockOf(run);
         if (!run.IsRestore && state.Format >= Formats.DataSafety)
             hold = hold with { MaxDowntime = Runs.Min(entry => entry.Settings.MaxDowntime) };
         var stop = VolumeHolds.Stop(
@@ -238,7 +240,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         ];
     }
 
-    /// <summary>Queues the backups again if the tasks have gained a volume since the admission.</summary>
+    /// <summary>Queues the backups again if their tasks use a volume that is not in the group yet.</summary>
     /// <returns>null if the group is complete</returns>
     private ImmutableArray<Change>? RequeueIfVolumeAdded()
     {
@@ -289,7 +291,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         };
     }
 
-    /// <summary>Returns the accepted lineage (empty without a single copy), and warns about the copy's data.</summary>
+    /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
+    /// <returns>the lineage that is accepted as the volume's data; empty unless there is exactly one copy</returns>
     private string CheckLineage(BackupRun entry, SnapshotHistory history, List<string> warnings)
     {
         Volume?[] copies = run.Replica is null ? [.. ActiveCopies(entry)] : [new ReplicaRun(state, entry).Copy];
@@ -324,7 +327,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         }
         if (runs[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
             return Enter(BackupPhase.Importing, runs); // a dump for the running task needs no new copy
-        // A group is queued again to take all its holds at once, so that two operations cannot deadlock.
+        // A group is queued again to acquire all its locks at once, so that two operations cannot deadlock.
         return runs.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, runs) : BeginDownload(runs);
     }
 
@@ -333,19 +336,19 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
         foreach (var entry in runs)
-            VolumeSwitch.Begin(_volumes, EngineNames.Of(entry.Namespace, entry.Volume), node, HoldOf(entry));
+            VolumeSwitch.Begin(_volumes, EngineNames.Of(entry.Namespace, entry.Volume), node, LockOf(entry));
         return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
     private ImmutableArray<Change> BeginDumpLoad()
     {
-        var earlier = ActiveCopies(run);
-        if (earlier.Length > 1 || (earlier.Length == 0 && !run.UsesScratchService))
+        var oldCopies = ActiveCopies(run);
+        if (oldCopies.Length > 1 || (oldCopies.Length == 0 && !run.UsesScratchService))
             return Fail(ReplacedError);
         var scratch = run.UsesScratchService ? ScratchServices.Create(state, run, now) : [];
         if (run.UsesScratchService && scratch.IsEmpty)
             return Fail($"no service writes to volume {run.Source} any more");
-        DumpLoads.Begin(_volumes, NewCopyOf(run)!, earlier.SingleOrDefault(), run.CopiesFiles);
+        DumpLoads.Begin(_volumes, NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
         return Enter(BackupPhase.Starting, [run]).AddRange(scratch);
     }
 
@@ -361,7 +364,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         var earlier = state.Volumes.StartingWith($"{EngineNames.Of(entry.Namespace, entry.Volume)}/")
             .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, entry) && IsReachable(copy)
-                && CopiesOf(entry).Any(current => current.Key == copy.Key && current.IsStale));
+                && CopiesOf(entry).Any(updated => updated.Key == copy.Key && updated.IsStale));
         return earlier is null || state.Format < Formats.Version05 ? entry : entry with
         {
             Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
@@ -369,7 +372,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         };
     }
 
-    /// <returns>why the copy that the run reads or fills is unusable; null if it is not</returns>
+    /// <returns>why the copy that the run reads or writes is unusable; null if it is usable</returns>
     private string? CopyProblemOf(BackupRun entry)
     {
         if (entry.IsRestore)
@@ -391,25 +394,25 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
-    private string? ConflictingHold(BackupRun[] runs) => runs
+    private string? LockConflictOf(BackupRun[] runs) => runs
         .SelectMany(entry => CopiesOf(entry).Where(copy => !IsHeldBy(copy, entry)))
         .Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null);
 
-    /// <summary>Enters the phase, releases the group's holds, and completes or undoes the load of a dump.</summary>
+    /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
     private ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> runs)
     {
-        IEnumerable<Change> tasks = [];
+        IEnumerable<Change> taskChanges = [];
         if (LoadingCopy is { } loading)
-            tasks = phase == BackupPhase.Succeeded
+            taskChanges = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _volumes, loading, now)
                 : DumpLoads.Undo(state, _volumes, loading, now);
         foreach (var copy in Runs.SelectMany(r => CopiesOf(r).Where(copy => IsHeldBy(copy, r))).ToArray())
             VolumeHolds.Release(_volumes, copy);
         return Enter(phase, runs.Select(entry => WithOutcome(entry, hasFailed: phase == BackupPhase.Failed)))
-            .AddRange(tasks).AddRange(ScratchServices.Remove(state, run));
+            .AddRange(taskChanges).AddRange(ScratchServices.Remove(state, run));
     }
 
-    /// <summary>Records the details of a failure, and the downtime, which the pruning does not extend.</summary>
+    /// <summary>Records the details of a failure, and the downtime. Pruning does not count as downtime.</summary>
     private BackupRun WithOutcome(BackupRun entry, bool hasFailed)
     {
         if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })

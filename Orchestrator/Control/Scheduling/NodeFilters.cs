@@ -121,7 +121,6 @@ internal static class NodeFilters
         return null;
     }
 
-    /// <param name="message">is followed by the number of rejected nodes</param>
     private static NodeFilter Filter(string name, FilterScope scope, Func<GroupNodes, Candidate, bool> passes,
         string message, WakeEvents wakes, Func<GroupNodes, Candidate, RefusalDetail> detail) =>
         new(name, scope, passes, (_, count) => $"{message} {Nodes(count)}") { Wakes = wakes, Detail = detail };

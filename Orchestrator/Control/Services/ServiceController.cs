@@ -39,7 +39,6 @@ public sealed class ServiceController : IController
         _ => [],
     };
 
-    /// <returns>the task's service; null if the change needs no reconciliation</returns>
     private static ServiceId? ServiceToReconcile(ServiceTask? task, ServiceTask? old) =>
         task is not null && old is not null && IsStillRunning(task, old) ? null : (task ?? old)?.ServiceId;
 

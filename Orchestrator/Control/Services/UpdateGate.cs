@@ -5,16 +5,16 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Delays an update until the jobs in the service's <c>depends_on</c> have completed their new run, and until one-shot
-/// tasks of an earlier deployment, such as a migration, have ended. A rollback waits only for the latter. Nothing is
-/// stored: the update continues as soon as a run succeeds. Pure.
+/// Delays a service's update until the jobs in its <c>depends_on</c> have completed their new run. Both an update and a
+/// rollback also wait until the one-shot tasks of an earlier deployment, such as a migration, have ended. Nothing is
+/// stored, so the update continues as soon as a run succeeds. Pure.
 /// </summary>
 public static class UpdateGate
 {
     public static bool IsBlocked(StateSnapshot state, Service service) => AwaitedJobs(state, service).Any()
         || DescribeAwaitedOneShot(state, service) is not null || AwaitsPruning(service);
 
-    /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
+    /// <summary>The status for clients. If a job has failed, it is Paused, so that clients stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
     {
         if (DescribeAwaitedOneShot(state, service) is { } reason)
@@ -40,7 +40,7 @@ public static class UpdateGate
         ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
             .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>();
 
-    /// <summary>The service was removed from its stack, and only serves HTTP routes until another takes over.</summary>
+    /// <summary>The service was removed from its stack. It serves its routes until another one takes over.</summary>
     private static bool AwaitsPruning(Service service) =>
         service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 

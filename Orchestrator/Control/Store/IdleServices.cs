@@ -2,7 +2,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Services that are scaled to zero.</summary>
 public static class IdleServices
 {
     /// <summary>The service has no tasks on purpose, and the next request starts one.</summary>

@@ -3,7 +3,8 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Finds secrets and configs whose templates need an agent with pod support, as for .Task.Ordinal.</summary>
+/// <summary>Finds templated secrets and configs that use pod fields, such as <c>.Task.Ordinal</c>. Only an agent with
+/// pod support can expand those fields.</summary>
 public static class TemplatedFiles
 {
     public static bool HasPodFields(TaskFile? file) =>

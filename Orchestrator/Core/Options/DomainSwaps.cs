@@ -3,8 +3,9 @@ using Labels = System.Collections.Generic.IReadOnlyDictionary<string, string>;
 namespace Orchestrator.Core.Options;
 
 /// <summary>
-/// Services that exchange domains would deadlock. A depth-first search finds each cycle. One service of the cycle first
-/// parks its routes: it moves them to an unused path, which keeps its hosts, certificates and networks valid. Pure.
+/// Breaks the deadlock between services that swap domains, where each waits for another to release a route. A
+/// depth-first search finds each cycle. One service in the cycle first parks its routes: it moves them to an unused URL
+/// path, which releases them but keeps its hosts, certificates and networks valid. Pure.
 /// </summary>
 public static class DomainSwaps
 {
@@ -16,7 +17,7 @@ public static class DomainSwaps
         var owners = updates.SelectMany(update => RoutesOf(update.Stored), (update, route) => (route, update))
             .ToLookup(pair => pair.route, pair => pair.update);
         var parked = new Dictionary<string, string>();
-        var isFinished = new Dictionary<string, bool>();
+        var isFinished = new Dictionary<string, bool>(); // false while the service is on the current search path
         foreach (var update in updates)
             Visit(update);
         return parked;

@@ -22,6 +22,5 @@ public sealed class WorkQueue<TKey> where TKey : IComparable<TKey>
         return keys;
     }
 
-    /// <summary>Null if the queue is empty.</summary>
     public DateTimeOffset? NextDue => _due.Count == 0 ? null : _due.Values.Min();
 }

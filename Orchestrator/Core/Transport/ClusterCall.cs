@@ -18,7 +18,6 @@ public static class ClusterCall
         Caller.Of(context).Node
         ?? throw new RefusedException(StatusCodes.Status403Forbidden, ClusterAuthenticator.NodesOnly);
 
-    /// <summary>Adds the middleware of the cluster port: error responses, then access control.</summary>
     public static void UsePipeline(IApplicationBuilder app) =>
         app.Use(next => context => HandleErrorsAsync(context, () => next(context))).UseAccessControl();
 
@@ -69,7 +68,6 @@ public static class ClusterCall
         }
     }
 
-    /// <summary>Sends an error response, or aborts the request if the response has already started.</summary>
     public static async Task RefuseAsync(HttpContext context, int status, string message)
     {
         if (context.Response.HasStarted)
@@ -85,7 +83,7 @@ public static class ClusterCall
         await DrainAsync(context);
     }
 
-    /// <summary>Ends the response, then drains the body: a reset may hang its <see cref="PushContent"/>.</summary>
+    /// <summary>Drains the request body, because a reset may hang the caller's <see cref="PushContent"/>.</summary>
     private static async Task DrainAsync(HttpContext context)
     {
         await context.Response.CompleteAsync();

@@ -3,7 +3,6 @@ using Orchestrator.Client.CommandLine;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary><c>swarmnet sample</c>: small programs to try a cluster with.</summary>
 internal static class SampleCommand
 {
     public static Command Create()

@@ -131,7 +131,6 @@ internal static partial class TelemetryExport
     private static Uri? Address(string? text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? address : null;
 
-    /// <summary>The variable is in milliseconds.</summary>
     private static TimeSpan IntervalOf(Func<string, string?> variable)
     {
         if (variable(Interval) is not { Length: > 0 } text)

@@ -2,7 +2,6 @@ namespace Orchestrator.Manager.Problems;
 
 internal static class MemoryDiagnosis
 {
-    /// <returns>null if the reason is null or empty</returns>
     public static Finding? Of(string node, string? reason) => string.IsNullOrEmpty(reason)
         ? null
         : new(Severity.Warn, "memory", $"{node} is under memory pressure: {reason}",

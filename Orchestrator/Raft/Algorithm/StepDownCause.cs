@@ -1,6 +1,5 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Why a leadership has ended.</summary>
 internal enum StepDownCause
 {
     HigherTerm,

@@ -44,7 +44,6 @@ internal static class RecordFormat
         target[^1] = EndMark;
     }
 
-    /// <summary>False when these are not the bytes of an intact header.</summary>
     public static bool TryReadHeader(ReadOnlySpan<byte> source, out RecordHeader header)
     {
         header = default;

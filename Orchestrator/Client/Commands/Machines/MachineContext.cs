@@ -13,7 +13,6 @@ internal sealed class MachineContext
     private readonly ContextStore _store;
     private readonly string _name;
 
-    /// <param name="name">null for the manager's host name</param>
     /// <exception cref="CliException">the name is not valid, or belongs to another address</exception>
     public MachineContext(Invocation run, Machine manager, string? name)
     {

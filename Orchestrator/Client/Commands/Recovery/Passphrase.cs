@@ -13,7 +13,6 @@ internal static class Passphrase
     public static Option<string> Flag { get; } = CommandLine.Flag.Text(
         FileFlag, $"Read the passphrase from this file (default: {Variable}, otherwise prompt)", "path");
 
-    /// <exception cref="CliException">the passphrase is missing or too short</exception>
     public static string ForNew(Invocation run)
     {
         var passphrase = FromFileOrVariable(run) ?? PromptTwice(run);
@@ -24,7 +23,6 @@ internal static class Passphrase
         return passphrase;
     }
 
-    /// <exception cref="CliException">the passphrase is missing</exception>
     public static string Existing(Invocation run) =>
         FromFileOrVariable(run) ?? run.Context.ReadSecret("Passphrase of the backup: ") ?? throw MissingError();
 

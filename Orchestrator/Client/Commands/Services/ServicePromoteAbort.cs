@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Promotes or aborts an update, such as one that waits after its canary tasks or has failed.</summary>
 internal static class ServicePromoteAbort
 {
     public static CliCommand BuildPromote() => Build(

@@ -9,7 +9,6 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Resolves the image tags of a stack's services to digests, like <c>docker stack deploy</c>.</summary>
 internal static class StackImages
 {
-    /// <param name="defaultValue">the default of <see cref="ImageFlags.Resolve"/></param>
     public static IEnumerable<Option> Flags(string defaultValue = ImageFlags.Always)
     {
         var resolve = Flag.Text(

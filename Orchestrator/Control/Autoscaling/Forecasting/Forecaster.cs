@@ -2,8 +2,8 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
-/// <summary>Backtests a linear trend and daily and weekly patterns on the last week, and forecasts with the best. An
-/// origin is the last time step that a prediction may read. Medians keep one-off spikes out of the models.</summary>
+/// <summary>Backtests a linear trend, a daily and a weekly pattern on the last week, and forecasts with the best model.
+/// A prediction reads the values up to a time step, its origin. Medians keep single spikes out of the models.</summary>
 public static class Forecaster
 {
     public static readonly TimeSpan Step = TimeSpan.FromMinutes(5);
@@ -18,10 +18,10 @@ public static class Forecaster
     private const int LevelWindow = 7;
     private const int TrendWindow = 5;
 
-    /// <summary>A forecast outlasts one late refresh, and then expires.</summary>
+    /// <summary>Extends a forecast, so that it is still valid if one refresh is late.</summary>
     private const int ExtraSteps = 3;
 
-    /// <summary>Candidate fractions of the latest residual (value minus pattern) that carry over.</summary>
+    /// <summary>The fractions of the latest residual (value minus pattern) that models add to a prediction.</summary>
     private static readonly float[] Persistences = [0, 0.5f, 1];
 
     /// <summary>Predicts the value at <paramref name="target"/> from those up to <paramref name="origin"/>.</summary>
@@ -34,7 +34,7 @@ public static class Forecaster
         ArgumentOutOfRangeException.ThrowIfNotEqual(history.Step, Step);
         lead = TimeSpan.FromTicks(Math.Clamp(lead.Ticks, 0, MaxLead.Ticks));
         float[] values = [.. history.Values.Select(value => value is >= 0 and <= float.MaxValue ? value : float.NaN)];
-        // Steps to predict: the current, incomplete one, those of the lead time, and one for its remainder.
+        // The horizon covers the current incomplete step, the whole steps of the lead time, and its remainder.
         var horizon = (int)(lead.Ticks / Step.Ticks) + 2;
         var next = new UsageSeries(history.Start + (Step * (values.Length - 1)), Step, []);
         var test = new BackTest(values, horizon);
@@ -59,9 +59,9 @@ public static class Forecaster
     {
         yield return new(ForecastModel.Trend, (origin, target) => Trend(values, origin, target));
 
-        // Keeps the ratio of two values near zero from scaling a whole pattern.
+        // Added to both sides of a ratio, so that two values near zero cannot scale the whole pattern.
         var damping = Math.Max(0.05f * mean, 1e-9f);
-        // The median of 7 days hides a weekend. That of 3 follows a shift, such as daylight saving time, in two days.
+        // A 7-day median ignores weekends. A 3-day median adapts to a shift, such as daylight saving time, in two days.
         (ForecastModel Model, Func<int, float> At)[] patterns =
         [
             (ForecastModel.Daily, step => MedianOfDays(values, step, 7)),
@@ -104,7 +104,7 @@ public static class Forecaster
         return LowerMedian(earlier, atLeast: 2);
     }
 
-    /// <summary>The value a week earlier. That may be a spike, so the other days at the same time cap it.</summary>
+    /// <summary>The value a week earlier. It may be a spike, so it is capped by the same time on other days.</summary>
     private static float CappedWeekBefore(float[] values, int step)
     {
         var highest = float.NaN;
@@ -124,7 +124,7 @@ public static class Forecaster
             for (var lag = 0; lag < ratios.Length; lag++)
                 ratios[lag] = (At(values, step - lag) + damping) / (At(pattern, step - lag) + damping);
             var level = LowerMedian(ratios, atLeast: 3);
-            // Unusual load at night says little about the day's peak, and would multiply it.
+            // The level is capped, because unusual load at night would otherwise multiply the day's predicted peak.
             levels[step] = float.IsNaN(level) ? 1 : Math.Min(level, 2);
         }
         return levels;
@@ -171,8 +171,8 @@ public static class Forecaster
 
         public int Steps => _origins.Count;
 
-        /// <summary>The mean absolute error, weighted by recency. A missing prediction counts as the last value, so all
-        /// models face the same steps.</summary>
+        /// <summary>The mean absolute error, weighted by recency. A missing prediction is replaced with the value at
+        /// the origin, so that all models are scored on the same steps.</summary>
         public double ErrorOf(Predictor predict)
         {
             double errors = 0, weights = 0;

@@ -7,9 +7,9 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
-/// Finds tasks to move to better nodes, like Kubernetes' descheduler: one at a time, each in the simulated state that
-/// results from the earlier moves. A task moves with its sharers: the tasks that use its network or volumes.
-/// A candidate is a node. Its <c>Usage</c> counts reservations, and its <c>Load</c> is the measured resource use.
+/// Finds tasks to move to better nodes, like Kubernetes' descheduler. Each move is planned in the simulated state that
+/// results from the earlier moves. A task moves together with its sharers: the tasks that use its network or volumes.
+/// A <see cref="Candidate"/> is a node. Its <c>Usage</c> counts reservations, and its <c>Load</c> is measured.
 /// </summary>
 internal sealed class RebalancingRun
 {
@@ -21,8 +21,8 @@ internal sealed class RebalancingRun
     private readonly UsageSnapshot? _usage;
     private readonly CandidateTable _table;
     private readonly NodePools _pools;
-    private readonly HashSet<NodeId> _nominated;
-    private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
+    private readonly HashSet<NodeId> _nominatedNodes;
+    private readonly HashSet<string> _movedTasks = new(StringComparer.Ordinal);
     private StateSnapshot _state;
     private Colocation _colocation;
     private RunNetworks _networks;
@@ -32,7 +32,7 @@ internal sealed class RebalancingRun
         (_state, _now, _scope, _usage) = (state, now, scope, usage);
         _table = new CandidateTable(state, usage);
         _pools = new NodePools(_table);
-        _nominated = [.. state.Unscoped.UnplacedTasks.Where(task => task.Nomination is not null)
+        _nominatedNodes = [.. state.Unscoped.UnplacedTasks.Where(task => task.Nomination is not null)
             .Select(task => task.Nomination!.Node)];
         _colocation = new Colocation(state, _table);
         _networks = new RunNetworks(state, new TaskAddresses(state));
@@ -40,7 +40,7 @@ internal sealed class RebalancingRun
 
     public CandidateTable Nodes => _table;
 
-    /// <summary>Shifts the load of stopping and moving tasks as if they had already left. Call it first.</summary>
+    /// <summary>Adjusts the nodes' loads as if stopping and moving tasks had already left. Call it first.</summary>
     public void PredictLoads()
     {
         _table.Loads.Activate(_colocation.Placed);
@@ -62,7 +62,7 @@ internal sealed class RebalancingRun
         }
     }
 
-    /// <summary>Moves the task off an overloaded node, if the scheduler's choice stays clearly less loaded.</summary>
+    /// <summary>Moves the task off an overloaded node, if the target node would remain clearly less loaded.</summary>
     public TaskMove? MoveOffOverloaded(Service service, ServiceTask task, Candidate source)
     {
         _pools.Trim();
@@ -89,9 +89,9 @@ internal sealed class RebalancingRun
         return null;
     }
 
-    /// <summary>Never a database's primary. <c>StaysUntil</c> is the cool-down after an abandoned move.</summary>
+    /// <summary>A database's primary never moves. <c>StaysUntil</c> is a cool-down after an abandoned move.</summary>
     public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
-        && task.Status is { State: TaskState.Running, IsPrimary: false } && !_moved.Contains(task.Key)
+        && task.Status is { State: TaskState.Running, IsPrimary: false } && !_movedTasks.Contains(task.Key)
         && (_scope.IncludesAbandoned || task.StaysUntil is not { } until || until <= _now)
         && _state.Node(node)?.IsReady == true;
 
@@ -104,13 +104,14 @@ internal sealed class RebalancingRun
         return PlaceReplacement(SchedulerViewOf(SchedulingRequest.Of(service, _state), source), source);
     }
 
-    /// <summary>Both tasks overlap for a while, so the replacement cannot reuse cluster-wide resources.</summary>
+    /// <summary>The old task still runs, so its replacement cannot reuse its cluster-wide resources.</summary>
     private Candidate? PlaceReplacement(GroupNodes group, Candidate source) =>
         NodeFilters.Cluster.PassAll(group, source)
             ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
             : null;
 
-    /// <summary>One sample may be unusually low, so the target must also fit the service's usual usage.</summary>
+    /// <summary>The load that a move frees on the source, and adds to the target. A sample may be unusually low, so the
+    /// added load is at least the service's typical usage.</summary>
     private LoadMove LoadOf(IEnumerable<ServiceTask> tasks)
     {
         var (freed, added) = (default(LoadVector), default(LoadVector));
@@ -123,7 +124,7 @@ internal sealed class RebalancingRun
         return new(freed, added);
     }
 
-    /// <summary>By the service's tasks in each topology domain (such as a zone), then on the node, then rank.</summary>
+    /// <summary>Sorts by the service's task count per topology domain, then per node, then by node rank.</summary>
     private Candidate[] FullestFirst(IEnumerable<string> nodes, GroupNodes group)
     {
         var domainCounts = new BranchCounts(group, _pools.For(group));
@@ -148,8 +149,8 @@ internal sealed class RebalancingRun
             ? null
             : MoveIfBetter(request, task, source, target, group.LastGrant, load, isOverloaded);
         ResetNode(source);
-        // A nominated node is reserved for a pending task, so the replacement might return to its source.
-        return move is null || _nominated.Contains(move.Target.Node.Id) ? null : move;
+        // A nominated node is reserved for a pending task, so the replacement might be placed on the source again.
+        return move is null || _nominatedNodes.Contains(move.Target.Node.Id) ? null : move;
     }
 
     private FoundMove? MoveIfBetter(
@@ -171,7 +172,7 @@ internal sealed class RebalancingRun
         }
     }
 
-    /// <summary>Subtracts the task from the source's usage and load, until the source is refreshed.</summary>
+    /// <summary>Subtracts the task from the source's usage and load. <see cref="ResetNode"/> undoes this.</summary>
     private LoadMove TakeOffNode(SchedulingRequest request, ServiceTask task, Candidate source)
     {
         var load = default(LoadMove);
@@ -200,10 +201,10 @@ internal sealed class RebalancingRun
         // A sharer may be tried before the sharer that it depends on, and then needs another round.
         for (var waiting = sharers; waiting.Length > 0;)
         {
-            var left = waiting.Length;
+            var waitingBefore = waiting.Length;
             state = PlaceSharers(state, waiting);
             waiting = [.. waiting.Where(sharer => state.Task(sharer.Id)!.NodeId is null)];
-            if (waiting.Length == left)
+            if (waiting.Length == waitingBefore)
                 return null;
         }
         return state;
@@ -224,18 +225,18 @@ internal sealed class RebalancingRun
     private TaskMove ApplyMove(Service service, ServiceTask task, FoundMove found, StateSnapshot after)
     {
         var source = _table.Find(task.NodeId!.Value.Value)!;
-        var changed = SharedTasks.AllSharersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
+        var sharerNodes = SharedTasks.AllSharersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
             .Select(node => _table.Find(node!.Value.Value)!);
         _state = after;
         _colocation = new Colocation(_state, _table);
         _networks = new RunNetworks(_state, new TaskAddresses(_state));
-        _moved.Add(task.Key);
+        _movedTasks.Add(task.Key);
         if (_table.Loads.IsActive)
         {
             source.Load!.Baseline -= found.Load.Freed;
             found.Target.Load!.Baseline += found.Load.Added;
         }
-        foreach (var candidate in changed.Prepend(source).Append(found.Target).ToArray())
+        foreach (var candidate in sharerNodes.Prepend(source).Append(found.Target).ToArray())
             ResetNode(candidate);
         return new TaskMove(service, task, source.Node, found.Target.Node, found.Reason)
         {

@@ -5,9 +5,9 @@ using System.Runtime.InteropServices;
 namespace Orchestrator.Control.Usage.History;
 
 /// <summary>
-/// One sample of a time series: the resource usage of a service or node during one time step, or else a mark (the
-/// service's deployments and scaling in that step). Its 32 bytes are stored and sent as they are in memory,
-/// little-endian: never change the layout.
+/// One sample of a time series. It holds either the resource usage of a service or node during one interval, or a
+/// <see cref="HistoryMark"/>: a chart annotation for a service's deployments and scaling in that interval. The 32 bytes
+/// are stored and sent as they are in memory, little-endian: never change the layout.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 public struct HistoryRow
@@ -24,7 +24,7 @@ public struct HistoryRow
     private Payload _payload;
     private ushort _checksum;
 
-    /// <summary>Even for usage. A service's marks have the next odd number.</summary>
+    /// <summary>Identifies the series. Usage has an even key. A service's annotations have that key plus 1.</summary>
     public readonly ulong Key => _key;
 
     public readonly HistoryMark Mark => MemoryMarshal.Read<HistoryMark>(MemoryMarshal.AsBytes<ushort>(_payload));
@@ -59,7 +59,7 @@ public struct HistoryRow
         return row;
     }
 
-    /// <summary>Combines rows into one for a longer step.</summary>
+    /// <summary>Downsamples: combines several samples into one for a longer interval.</summary>
     /// <param name="rows">at least one, with the same key, oldest first</param>
     public static HistoryRow Merge(ReadOnlySpan<HistoryRow> rows)
     {
@@ -78,7 +78,7 @@ public struct HistoryRow
         return sums.ToRow(key);
     }
 
-    /// <param name="start">the start of the row's time step, in Unix seconds</param>
+    /// <param name="start">the start of the sample's interval, in Unix seconds</param>
     public readonly HistoryRow WithChecksum(long start) => this with { _checksum = ChecksumAt(start) };
 
     public readonly bool IsIntact(long start) => _checksum == ChecksumAt(start);

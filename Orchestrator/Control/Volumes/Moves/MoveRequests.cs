@@ -4,8 +4,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>
-/// Starts and cancels the move of a local volume to another node. A copy is the volume's data on one node. A move needs
-/// a hold (a lock against other moves, backups and restores) on all volumes that must move with it. Pure.
+/// Starts and cancels the move of a local volume to another node. A move locks all volumes that must move together,
+/// against other moves, backups and restores. A copy is a volume's data on one node. It is active ("current" in
+/// messages) until it is replaced or its removal is requested. Pure.
 /// </summary>
 public static class MoveRequests
 {
@@ -24,7 +25,7 @@ public static class MoveRequests
             : MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
     }
 
-    /// <summary>The leader ends the transfer first, and then releases the volumes.</summary>
+    /// <summary>Only possible before the cutover. The leader stops the transfer, and then releases the locks.</summary>
     public static ImmutableArray<Change> Cancel(StateSnapshot state, string name, Node? source, DateTimeOffset now) =>
         MoveRecords.AllIn(state).Where(move => !move.IsFinished && move.Volumes.Contains(name))
             .Where(move => source is null || source.Id == move.Source).ToArray() switch
@@ -37,7 +38,7 @@ public static class MoveRequests
                 $"several copies of volume {EngineNames.DisplayName(name)} are being moved: select one with --from"),
         };
 
-    /// <summary>Prefers a bound copy: the one that all tasks use, like a bound local PersistentVolume.</summary>
+    /// <summary>Chooses an active copy. A bound copy, which all tasks of the volume use, is preferred.</summary>
     private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
     {
         var plainName = EngineNames.DisplayName(name);

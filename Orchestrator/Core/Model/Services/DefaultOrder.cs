@@ -12,8 +12,8 @@ public static class DefaultOrder
             : UpdateOrder.StopFirst;
 
     /// <summary>
-    /// Keeps a default order implicit across an update. A client that writes back the output of <c>inspect</c> has not
-    /// chosen start-first, which as an explicit order would let two tasks write to a volume that is added later.
+    /// Keeps the default order implicit when a client writes back the output of <c>inspect</c>, which shows it as
+    /// start-first. An explicit start-first would let two tasks write at once to a volume that is added later.
     /// </summary>
     public static ServiceSpec Inherit(ServiceSpec spec, ServiceSpec stored)
     {

@@ -13,7 +13,7 @@ internal static class Proposals
     /// <summary>The retry limit for conflicts with concurrent writers.</summary>
     public const int DefaultAttempts = 20;
 
-    /// <summary>For an object that many writes update: a follower loses every race while the leader writes.</summary>
+    /// <summary>The limit for a frequently written object, where a follower keeps losing races to the leader.</summary>
     private const int ContendedAttempts = 1000;
 
     public static Task<Applied> ProposeAsync(
@@ -41,7 +41,7 @@ internal static class Proposals
     {
         var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
         IReadOnlyList<BrokenReference> brokenReferences = [];
-        // A round commits, or returns specs for admission plugins (like Kubernetes' admission webhooks) to review.
+        // Each round either commits, or returns the specs that admission plugins must review before the next round.
         for (var round = 0; round < DefaultAttempts; round++)
         {
             var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, reviews, attempts, ct);

@@ -12,7 +12,6 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>Serves the list of routes and the gateway's settings.</summary>
 internal sealed class RouteEndpoints(ApiContext context)
 {
     private const string Settings = "/swarmnet/v1/gateway";

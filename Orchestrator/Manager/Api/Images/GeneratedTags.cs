@@ -8,9 +8,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>
-/// Resolves <c>STACK_SERVICE:latest</c>, the tag generated for a stack's build, which is pushed to the nodes and not to
-/// a registry. In version 0.3, all namespaces share this tag. Later versions prefix it with the namespace (the private
-/// name, see <see cref="PrivateImages"/>), but scripts still use the shared tag, so it can mean either image. Pure.
+/// Resolves <c>STACK_SERVICE:latest</c>, the tag generated for an image that a stack builds and pushes directly to the
+/// nodes. Version 0.3 pushes the image under this tag, which all namespaces share. Later versions push it under a
+/// private name that includes the namespace. Scripts still use the shared tag, so it can refer to either image. Pure.
 /// </summary>
 internal static class GeneratedTags
 {
@@ -35,7 +35,7 @@ internal static class GeneratedTags
     /// <summary>Replaces shared tags with the namespace's private names, and pins pushed tags to digests.</summary>
     /// <param name="state">as the service's namespace sees it</param>
     /// <param name="stored">null for a new service; its images stay as they are if the spec repeats them</param>
-    /// <exception cref="ApiException">a build would silently get access that its author lacks</exception>
+    /// <exception cref="ApiException">an untrusted build would get the service's host or API access</exception>
     public static ServiceSpec Pin(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         var builds = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -59,8 +59,9 @@ internal static class GeneratedTags
         return ImageCatalog.Pin(state, spec, stored);
     }
 
-    /// <summary>The namespace's private build, unless the shared tag was pushed later for this namespace.</summary>
-    /// <returns>the private name with its digest; null if the name does not mean such a build</returns>
+    /// <summary>Resolves a shared tag to this namespace's private build. The shared image takes precedence if it is
+    /// at least as new, unless it is the build of another namespace.</summary>
+    /// <returns>the private name with its digest; null if the name does not resolve to a private build</returns>
     public static ImageName? PrivateBuildFor(StateSnapshot state, ImageName name)
     {
         if (state.Scope is not { } ns || PrivateNameOf(ns, name) is not { } privateName
@@ -76,7 +77,7 @@ internal static class GeneratedTags
         return prefersPrivate ? build.Name : null;
     }
 
-    /// <summary>This cannot shadow a registry's image: Docker Hub's official names have no underscore.</summary>
+    /// <summary>A generated tag has an underscore, so it cannot shadow an official image of Docker Hub.</summary>
     /// <param name="ns">the namespace in its stored form: empty for the default one</param>
     /// <returns>null if the name does not have the form of a generated tag</returns>
     public static ImageName? PrivateNameOf(string ns, ImageName name)
@@ -105,12 +106,12 @@ internal static class GeneratedTags
                 && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
     }
 
-    /// <summary>A service also has the access of the services whose network or volumes it shares.</summary>
+    /// <summary>A service that shares the network or volumes of another service counts as having its access.</summary>
     private static bool HasHostOrApiAccess(StateSnapshot state, ServiceSpec spec) =>
         HostNeeds.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
         || !Dependencies.Of(spec).IsEmpty;
 
-    /// <summary>Any deployer can push a build, so it is trusted only once a user with host mounts deploys it.</summary>
+    /// <summary>Any deployer can push a build. It is trusted once a user who may mount host paths deploys it.</summary>
     private static bool IsFromTrustedAuthor(StateSnapshot state, ImageName build) => state.Revisions.Values.Any(
         revision => !revision.Spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes)
             && revision.Spec.Template.AllImages().Contains(build.Text));

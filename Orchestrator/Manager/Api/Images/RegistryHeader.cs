@@ -23,7 +23,6 @@ internal static class RegistryHeader
         };
     }
 
-    /// <returns>null without credentials</returns>
     /// <exception cref="ApiException">the header is malformed</exception>
     public static RegistryCredentials? Credentials(HttpContext http) => Text(http) is { Length: > 0 } header
         ? RegistryCredentials.Read(header) ?? throw ApiException.Bad(

@@ -7,7 +7,7 @@ internal static class NetworkPrivileges
 {
     private static readonly Permission HostNetworking = new(Verb.Use, "host-namespace");
 
-    /// <summary>Docker's local networks, such as bridge, have no namespace, and appear only in the default.</summary>
+    /// <summary>Docker's local networks, such as bridge, have no namespace. Only the default one lists them.</summary>
     public static bool MayReadLocal(Caller caller) => caller.Namespace == Namespaces.Default
         && (caller.Has(new Permission(Verb.Read, "engine")) || HasHostAccess(caller)
             || caller.Grants.Any(grant => grant.Role == AccessRole.WebUiViewer));

@@ -7,9 +7,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>Lists the changes that roll a stack back to a revision, in their order. Pure; one per request.</summary>
-/// <remarks>A file is a secret or a config, a service name is like a Kubernetes Service, and a hook is a Helm hook job.
-/// Objects that the revision lacks are removed.</remarks>
+/// <summary>Lists, in order, the changes that roll a stack back to a revision. Pure; one per request.</summary>
+/// <remarks>Objects that the revision lacks are removed. "File" covers secrets and configs. A service name is an object
+/// like a Kubernetes Service. A hook is the job of a Helm hook.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 {
@@ -174,7 +174,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
     }
 
-    /// <summary>Removes the policies that the stack created after the revision. An adopted one is older.</summary>
+    /// <summary>Removes the policies added after the revision, except those that the stack only adopted.</summary>
     private void RemoveLaterBackupPolicies()
     {
         var added = _objects.BackupPolicies

@@ -55,7 +55,7 @@ internal static class TaskList
         return state.TasksOf(id).IsEmpty ? Lookups.Service(state, text).Id : id;
     }
 
-    /// <summary>Includes tasks that an update keeps; clients would wait forever for their replacement.</summary>
+    /// <summary>Also true for old tasks that an update keeps, so that clients do not wait for them forever.</summary>
     private static bool IsUpToDate(StateSnapshot state, ServiceTask task, Dictionary<ServiceId, UpToDate> checks)
     {
         if (state.Service(task.ServiceId) is not { } service)

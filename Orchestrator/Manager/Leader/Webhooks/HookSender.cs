@@ -9,9 +9,9 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>Sends events to webhook URLs, without redirects or a proxy. Against SSRF, local and link-local addresses
-/// need <c>--allow-local</c>; they are checked at connect time, against DNS rebinding.</summary>
-/// <param name="managers">addresses of all managers: any of them may send next</param>
+/// <summary>Sends events to webhook URLs, without redirects or a proxy. To prevent SSRF, local and link-local addresses
+/// require <c>--allow-local</c>. Addresses are checked when connecting, to prevent DNS rebinding.</summary>
+/// <param name="managers">the addresses of all managers, which count as local: any may become the sender</param>
 internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProvider time) : IDisposable
 {
     /// <summary>Only the status of a response is needed.</summary>
@@ -48,7 +48,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
                 _ => "the receiver rejected the request",
             })
             {
-                IsOutage = isSlack && status is not (400 or 413), // only these two blame the event, not the receiver
+                IsOutage = isSlack && status is not (400 or 413), // these two mean that the event itself is invalid
                 RetryAfter = response.Headers.RetryAfter is { } retryAfter
                     ? retryAfter.Delta ?? retryAfter.Date - time.GetUtcNow() ?? TimeSpan.Zero
                     : TimeSpan.Zero,

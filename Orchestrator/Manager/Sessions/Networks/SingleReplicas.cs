@@ -13,8 +13,8 @@ internal static class SingleReplicas
         && !service.Spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
     /// <summary>
-    /// The task that DNS returns while no task serves. Members of a clustered application may pass their health checks
-    /// only after their peers have reached them. Null with a readiness probe, which must withhold traffic.
+    /// The task that DNS returns while no task is ready: members of a clustered application may become healthy only
+    /// after their peers have reached them. Null if the service has a readiness probe, which must withhold traffic.
     /// </summary>
     public static TaskId? StartingTaskOf(StateSnapshot state, Service service)
     {

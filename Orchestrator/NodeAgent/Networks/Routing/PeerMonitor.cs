@@ -3,7 +3,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>Finds the nodes that this node's tasks cannot reach, such as after a change of a firewall.</summary>
 internal sealed class PeerMonitor
 {
-    /// <summary>Each node probes only the next nodes by number, in a ring, so that the cost grows linearly.</summary>
+    /// <summary>Nodes form a ring by number. Each probes only its successors, so the total cost is linear.</summary>
     public const int MaxPeers = 8;
 
     private const int Tries = 2;
@@ -15,7 +15,7 @@ internal sealed class PeerMonitor
 
     public TimeSpan NextDelay => _unresponsiveLastRound.Count == 0 ? Interval : RetryInterval;
 
-    /// <summary>Only nodes with tasks: others may lack the router, the network namespace that answers pings.</summary>
+    /// <summary>Skips nodes without tasks, which may lack the router's network namespace that answers pings.</summary>
     public static ImmutableArray<int> PeersIn(NetworkView view) =>
     [
         .. view.Tasks.Values.Select(task => task.Node).Distinct()
@@ -36,7 +36,7 @@ internal sealed class PeerMonitor
         return Record(peers.Except(responses.Select(echo => echo.Node)));
     }
 
-    /// <returns>the nodes that missed two rounds in a row; a new node may not have its routes yet</returns>
+    /// <returns>the nodes that missed two rounds in a row; a new node may miss one until it has its routes</returns>
     public ImmutableArray<int> Record(IEnumerable<int> unresponsive)
     {
         var earlier = _unresponsiveLastRound;

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Networks.Standalone;
 /// <summary>Implements <c>docker run --network</c>. The managers allocate and release the addresses.</summary>
 internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRoster roster, KnownNetworks known)
 {
-    /// <summary>Longer than a join takes, so that only a removed container is missing in two checks.</summary>
+    /// <summary>Longer than a join takes, so that an endpoint missing in two checks in a row is really gone.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestDesk");
@@ -40,7 +40,7 @@ internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRost
     /// <summary>Periodically releases the addresses of containers whose leave was missed.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        ImmutableSortedSet<string> missed = [];
+        ImmutableSortedSet<string> missingLastTime = [];
         while (true)
         {
             await Task.Delay(CheckInterval, agent.Clock, ct);
@@ -50,9 +50,9 @@ internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRost
             {
                 var existing = await agent.Network.EndpointsAsync(ct);
                 var missing = view.Attached.Keys.Where(id => !existing.Any(id.StartsWith)).ToImmutableSortedSet();
-                foreach (var container in missing.Intersect(missed))
+                foreach (var container in missing.Intersect(missingLastTime))
                     await LeaveAsync(container, ct);
-                missed = missing;
+                missingLastTime = missing;
             }
             catch (Exception e) when (e is NetworkException or JoinException)
             {

@@ -23,8 +23,8 @@ internal sealed class CommandProcess(ProcEntry leader)
     }
 
     /// <summary>
-    /// Lets every parent reap its killed children, so that PID 1 inherits none (<see cref="ReapsAfterInterrupt"/>).
-    /// A script continues as after a failed command, which suits a probe but not a client's command.
+    /// Kills the leaves of the process tree first, so that each parent reaps its children and PID 1 inherits none.
+    /// A script may then run its next command, which is acceptable for a probe but not for a client's command.
     /// </summary>
     public async Task KillChildrenFirstAsync(TimeProvider time)
     {
@@ -68,9 +68,9 @@ internal sealed class CommandProcess(ProcEntry leader)
     }
 
     /// <summary>
-    /// After SIGHUP a shell exits at once and leaves its children to PID 1. If that is PostgreSQL, it takes a killed
-    /// child for a crashed backend and drops all connections. After SIGINT, <c>sh -c</c> of dash and BusyBox reaps its
-    /// children and then exits. Bash, or a script with a trap, would continue with its next command.
+    /// Whether the process is a shell that should get SIGINT: <c>sh -c</c> of dash and BusyBox then reaps its children
+    /// and exits. Bash, or a script with a trap, would continue with its next command. After SIGHUP, a shell leaves its
+    /// children to PID 1. PostgreSQL as PID 1 treats a killed child as a crashed backend, and drops all connections.
     /// </summary>
     private static bool ReapsAfterInterrupt(ProcEntry process)
     {

@@ -5,7 +5,6 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 
 internal static class PodMapper
 {
-    /// <returns>null for a pod without containers</returns>
     public static PodSpec? Read(PodDto? dto) =>
         dto?.Containers is { Count: > 0 } ? new PodSpec { Containers = Wire.List(dto.Containers, Read) } : null;
 

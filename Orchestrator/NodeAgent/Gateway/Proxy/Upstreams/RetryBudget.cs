@@ -1,12 +1,12 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>Limits retries to a fifth of the requests after a burst, so they cannot multiply an overload.</summary>
+/// <summary>Allows a burst of retries, then one per five requests, so that they cannot amplify an overload.</summary>
 internal sealed class RetryBudget
 {
     public const int Burst = 100;
     public const int RequestsPerRetry = 5;
 
-    /// <summary>Each request adds 1, and each retry costs the requests per retry.</summary>
+    /// <summary>A token bucket: each request adds 1, and each retry costs <see cref="RequestsPerRetry"/>.</summary>
     private int _balance = Burst * RequestsPerRetry;
 
     public void CountRequest()
