@@ -52,7 +52,6 @@ internal static class NameSearch
         }
     }
 
-    /// <inheritdoc cref="WithHintAsync{T}"/>
     public static Task WithHintAsync(
         Invocation run, ArgumentKind kind, string name, Func<string, CancellationToken, Task> request,
         CancellationToken ct) =>

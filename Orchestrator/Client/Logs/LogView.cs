@@ -7,7 +7,6 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Logs;
 
-/// <summary>The flags and output that the logs commands share.</summary>
 internal static class LogView
 {
     private const string All = "all";

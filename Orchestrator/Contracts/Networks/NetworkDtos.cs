@@ -59,7 +59,6 @@ public sealed record NetworkDto
     public IReadOnlyDictionary<string, NetworkServiceDto>? Services { get; set; }
 }
 
-/// <summary>A network's IP address management (IPAM) settings.</summary>
 public sealed record IpamDto
 {
     [JsonIgnore(Condition = Never)]
@@ -119,7 +118,6 @@ public sealed record PeerDto
     public string Ip { get; set; } = "";
 }
 
-/// <summary>A service's virtual IP, ports and tasks on a network.</summary>
 public sealed record NetworkServiceDto
 {
     /// <summary>The virtual IP; empty if the service name resolves directly to the tasks.</summary>
@@ -201,7 +199,6 @@ public sealed record NetworkPruneResponseDto
     public IReadOnlyList<string>? NetworksDeleted { get; set; }
 }
 
-/// <summary>A task's attachment to a network, with its addresses.</summary>
 public sealed record TaskNetworkDto
 {
     public StoredNetworkDto Network { get; set; } = new();

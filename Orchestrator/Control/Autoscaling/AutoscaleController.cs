@@ -5,20 +5,18 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling;
 
-/// <summary>
-/// Evaluates each autoscaled service once a second, like a HorizontalPodAutoscaler. It stores a decision when the
-/// replica count changes, and when a lasting "obstacle" (the maximum, a quota or missing metrics) begins or ends. The
-/// stabilization windows are kept in memory, so they restart with each leader.
-/// </summary>
+/// <summary>Evaluates each autoscaled service once a second, like a HorizontalPodAutoscaler. It stores a decision when
+/// the replica count changes, and when a lasting problem begins or ends: the replica limit, a quota or missing metrics.
+/// The stabilization windows are kept in memory, so they restart with each leader.</summary>
 public sealed class AutoscaleController : IController
 {
-    /// <summary>Usage reports after which the samples show how the remaining tasks share the load.</summary>
+    /// <summary>After a scale-down, the samples need this many usage reports to show the new load per task.</summary>
     private const int SettlingReports = 3;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    /// <summary>An obstacle, or its end, is recorded once it has lasted this long.</summary>
-    private static readonly TimeSpan MinObstacleDuration = TimeSpan.FromSeconds(30);
+    /// <summary>The start or end of a problem is recorded only after this long.</summary>
+    private static readonly TimeSpan MinProblemDuration = TimeSpan.FromSeconds(30);
 
     /// <summary>After a longer pause, or a jump of the clock, the windows lack data and restart.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
@@ -70,8 +68,8 @@ public sealed class AutoscaleController : IController
         var decision = stored == current
             ? Evaluate(context, service, policy, tracked, current)
             : new() { At = now, From = stored, To = current, Desired = current, Cause = ScalingCause.Bounds };
-        var hasObstacleChanged = TrackObstacle(tracked, ObstacleOf(decision), record, now);
-        if (decision.To == decision.From && !hasObstacleChanged)
+        var hasProblemChanged = TrackProblem(tracked, ProblemOf(decision), record, now);
+        if (decision.To == decision.From && !hasProblemChanged)
             return new([], now + Interval);
         var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
         if (decision is { Cause: ScalingCause.Request, To: > 0 } && state.AwaitsVerification(service))
@@ -79,13 +77,13 @@ public sealed class AutoscaleController : IController
         return new([TransactionFor(state, service, record, decision with { Message = message })], now + Interval);
     }
 
-    /// <returns>whether the obstacle differs from the stored one, and has lasted long enough to be stored</returns>
-    private static bool TrackObstacle(ScalingState tracked, string obstacle, AutoscaleRecord? old, DateTimeOffset now)
+    /// <returns>whether the problem differs from the stored one, and has lasted long enough to be stored</returns>
+    private static bool TrackProblem(ScalingState tracked, string problem, AutoscaleRecord? old, DateTimeOffset now)
     {
-        if (obstacle != tracked.Obstacle)
-            (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
-        return obstacle != ObstacleOf(old?.Decisions.LastOrDefault())
-            && now - tracked.ObstacleSince >= MinObstacleDuration;
+        if (problem != tracked.Problem)
+            (tracked.Problem, tracked.ProblemSince) = (problem, now);
+        return problem != ProblemOf(old?.Decisions.LastOrDefault())
+            && now - tracked.ProblemSince >= MinProblemDuration;
     }
 
     private ScalingDecision Evaluate(
@@ -108,7 +106,8 @@ public sealed class AutoscaleController : IController
         return allowed < decision.To ? decision with { To = allowed, Limit = ScalingLimit.Quota } : decision;
     }
 
-    /// <summary>With a short window, the same low samples would shrink the smaller count again each second.</summary>
+    /// <summary>Whether the samples may still predate the last scale-down. With a short stabilization window, they
+    /// would otherwise cause another scale-down every second.</summary>
     private static bool HasJustScaledDown(ReconcileContext context, Service service) =>
         context.State.AutoscalerOf(service.Id)?.Decisions.LastOrDefault(past => past.To < past.From) is { } last
         && (context.Now - last.At).Duration() < SettlingReports * context.Usage.Period;
@@ -119,7 +118,7 @@ public sealed class AutoscaleController : IController
         if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != text
             || now < tracked.EvaluatedAt || now - tracked.EvaluatedAt > MaxPause)
         {
-            _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ObstacleSince = now };
+            _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ProblemSince = now };
             // Another leader's clock may have been ahead.
             foreach (var decision in (record?.Decisions ?? []).Where(decision => decision.At <= now))
                 tracked.Scaler.Replay(decision);
@@ -129,7 +128,7 @@ public sealed class AutoscaleController : IController
     }
 
     /// <summary>Identifies what an operator may have to resolve; empty if there is nothing.</summary>
-    private static string ObstacleOf(ScalingDecision? decision)
+    private static string ProblemOf(ScalingDecision? decision)
     {
         if (decision is null)
             return "";
@@ -152,7 +151,7 @@ public sealed class AutoscaleController : IController
             Decisions = [.. earlier.Append(decision).TakeLast(AutoscaleRecord.KeptDecisions)],
         };
         List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];
-        // Writes that are charged to a quota conflict on the namespace's row.
+        // Updating the namespace serializes this write with others that consume its quota.
         if (decision.To > decision.From
             && state.All(StoredKinds.Namespaces).TryGetValue(Namespaces.FromStored(service.Namespace), out var ns))
             changes.Add(ns.Quota.IsUnlimited ? Change.Require(ns) : Change.Update(ns));
@@ -169,8 +168,8 @@ public sealed class AutoscaleController : IController
 
         public DateTimeOffset EvaluatedAt { get; set; }
 
-        public string Obstacle { get; set; } = "";
+        public string Problem { get; set; } = "";
 
-        public DateTimeOffset ObstacleSince { get; set; }
+        public DateTimeOffset ProblemSince { get; set; }
     }
 }

@@ -4,10 +4,8 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Chooses the task in which a backup executes its dump or restore command. The command runs long after its author was
-/// authorized, so it records the author's permissions, and is rejected in a task that has gained more.
-/// </summary>
+/// <summary>Chooses the task in which a backup executes its dump or restore command. The command runs long after its
+/// author was authorized, so it stores the author's permissions, and a task with more is rejected.</summary>
 public static class CommandTargets
 {
     /// <exception cref="StorageException">no single task can run the command</exception>
@@ -35,7 +33,8 @@ public static class CommandTargets
     public static string NoTaskMessage(string volume) =>
         $"no running task mounts volume {volume}, so the command cannot run";
 
-    /// <summary>Host permissions and service accounts of the task and of all that share a network or volumes.</summary>
+    /// <summary>The host permissions and service accounts of the task and of all services that are linked to it by a
+    /// shared network or volumes.</summary>
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };

@@ -4,13 +4,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// A rollback of tasks keeps the service's current labels, but the gateway's options must fit the earlier tasks. This
-/// restores their ports, paths and access rules, and further options only if the current ones cannot work. Pure.
-/// </summary>
+/// <summary>Adjusts a service's ingress options for a rollback. A rollback of the task template keeps the current
+/// labels, but the options in them must suit the earlier tasks. Ports, paths and access rules are always restored.
+/// Other options are restored only if their current values would not work. Pure.</summary>
 internal static class DomainRollback
 {
-    /// <param name="merged">the current spec with the template of that revision</param>
+    /// <param name="merged">the current spec with the task template of the restored revision</param>
     public static ServiceSpec Adjust(StateSnapshot state, ServiceRevision restoredRevision, ServiceSpec merged)
     {
         if (!merged.Labels.Keys.Any(label => GatewayRules.IsProxyOption(label) || IsNetworkPolicy(label)))
@@ -32,7 +31,7 @@ internal static class DomainRollback
         if (NetworkPolicyWorks(state, adjusted))
             return adjusted;
         adjusted = RestoreLabels(adjusted, earlierSpec, IsNetworkPolicy);
-        // The earlier policy may have had a network only through a domain.
+        // A network policy needs an overlay network, which the earlier tasks may have joined only through a domain.
         return NetworkPolicyWorks(state, adjusted)
             ? adjusted
             : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
@@ -51,7 +50,7 @@ internal static class DomainRollback
         return WithRoutePorts(WithScopedBackendTls(spec, earlierSpec), earlierSpec);
     }
 
-    /// <summary>Scoped options apply to a single host or path.</summary>
+    /// <summary>Restores the backend TLS overrides of individual hosts and paths.</summary>
     private static ServiceSpec WithScopedBackendTls(ServiceSpec spec, ServiceSpec earlierSpec)
     {
         var (current, earlier) = (RouteOptions.Scoped.Of(spec), RouteOptions.Scoped.Of(earlierSpec));
@@ -62,14 +61,15 @@ internal static class DomainRollback
         static bool IsBackendTls(ScopedOption item) => item.Option == RouteOptions.BackendTls;
     }
 
-    /// <summary>Gives each route (<c>HOST/PATH=PORT</c>) the port that it, or its counterpart, had before.</summary>
+    /// <summary>Restores the port of each route (<c>HOST/PATH=PORT</c>). A new route gets the port of the earlier route
+    /// that <see cref="TargetPorts.EarlierRouteOf"/> matches to it, if any.</summary>
     private static ServiceSpec WithRoutePorts(ServiceSpec spec, ServiceSpec earlierSpec)
     {
         var domains = GatewayOptions.Domains;
-        var earlier = ItemsOf(earlierSpec).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
+        var earlierByName = ItemsOf(earlierSpec).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
         var routes = ItemsOf(spec);
         var restored = Array.ConvertAll(
-            routes, item => earlier[domains.Type.ItemKey!(item)].FirstOrDefault() ?? WithEarlierPort(item));
+            routes, item => earlierByName[domains.Type.ItemKey!(item)].FirstOrDefault() ?? WithEarlierPort(item));
         if (restored.SequenceEqual(routes))
             return spec;
         return restored.SequenceEqual(ItemsOf(earlierSpec))
@@ -80,9 +80,9 @@ internal static class DomainRollback
 
         string WithEarlierPort(string item)
         {
-            var (name, all) = (domains.Type.ItemKey!(item), domains.Of(spec));
-            if (all.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
-                || TargetPorts.EarlierRouteOf(added, all, domains.Of(earlierSpec)) is not { } old
+            var (name, currentRoutes) = (domains.Type.ItemKey!(item), domains.Of(spec));
+            if (currentRoutes.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
+                || TargetPorts.EarlierRouteOf(added, currentRoutes, domains.Of(earlierSpec)) is not { } old
                 || old.Port == added.Port)
                 return item;
             return old.Port > 0 ? $"{name}={old.Port}" : name;

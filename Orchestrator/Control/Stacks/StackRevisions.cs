@@ -6,11 +6,10 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// The revision history of one stack, like that of a Helm release. A revision is open while a client is still sending
-/// its changes, and external if it records changes by other commands, such as <c>service update</c>. An untracked one
-/// has no <c>Deployment</c> record, so its outcome is inferred. Files are secrets and configs. Pure; one per decision.
-/// </summary>
+/// <summary>The revision history of one stack, like that of a Helm release. Pure; one instance per decision.</summary>
+/// <remarks>A revision is open while a client is still sending its changes. It is external if other commands, such as
+/// <c>service update</c>, made its changes. It is untracked if it has no <c>Deployment</c> record, so that its outcome
+/// must be inferred from its services.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
 {
@@ -37,7 +36,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     {
         get
         {
-            // A repeated command continues an unfinished rollback, instead of undoing it.
+            // Repeating the command continues an unfinished rollback, instead of undoing it.
             if (Newest is { RollbackTo: { } target } and ({ IsOpen: true } or { Deployment.WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
@@ -56,7 +55,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
-    /// <summary>Ignores removed files, because a deployment prunes them after it is recorded.</summary>
+    /// <summary>Ignores removed secrets and configs, because a deployment prunes them after it is recorded.</summary>
     public static bool HaveSameObjects(StackRevision recorded, StackRevision current)
     {
         var files = recorded.Files.ToDictionary(file => file.Id);
@@ -114,7 +113,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Finish(StackRevision request)
     {
-        // Another command has begun since this rollback.
+        // The rollback's revision is no longer open, because another command has begun since.
         if (request.RollbackTo is not null && Open?.RollbackTo != request.RollbackTo)
             return [];
         var next = All.Where(rev => !rev.IsOpen).ToList();
@@ -129,7 +128,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
             && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
 
-        StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05 // not in 0.4
+        // Version 0.4 has no deployment records.
+        StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
                 revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
@@ -163,7 +163,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
     }
 
-    /// <summary>The services' current state tells only the outcome of the newest revision.</summary>
+    /// <summary>Only the newest revision's outcome can be inferred from the current state of the services.</summary>
     private bool IsOutcomeInferred(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
 
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
@@ -177,7 +177,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             && !untouched.Any(service => IsFromFailedDeployment(service.Spec, revision.Number));
     }
 
-    /// <summary>Services that run to completion do not count: a rollback keeps those of a failed revision.</summary>
+    /// <summary>Ignores services that run to completion, because a rollback does not revert them.</summary>
     private bool IsFromFailedDeployment(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
         && LastDeploymentOf(spec.Name, before) is { HasSucceeded: false } failed
         && failed.Services.Any(old => old.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(old.Spec, spec));

@@ -3,15 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// Infers from its services whether a stack's newest revision has failed. This is needed for a revision without a
-/// <see cref="Deployment"/> (the record of its outcome), which was stored while a manager had version 0.4. Pure.
-/// </summary>
+/// <summary>Infers from its services whether a stack's newest revision has failed. This is needed for revisions that
+/// were stored while a manager ran version 0.4: they have no <see cref="Deployment"/> record. Pure.</summary>
 internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<StackRevision> history)
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>The services that the revision changed. A stack rollback leaves a failed job unchanged.</summary>
+    /// <summary>The services to check. A rollback leaves a failed job as it is, so only its changes count.</summary>
     private IEnumerable<RecordedService> ChangedBy(StackRevision revision) =>
         revision.RollbackTo is not null && PreviousOf(revision) is { } earlier
             ? revision.Services.ExceptBy(
@@ -21,7 +19,8 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
     public bool HasFailedUpdate(StackRevision revision) => ChangedBy(revision).Any(recorded =>
         WasRolledBack(recorded) || IsFailedAddition(revision, recorded) || IsFailedUpdate(recorded));
 
-    /// <summary>Users abandon a version that never becomes ready long before its update deadline.</summary>
+    /// <summary>Whether an update has started tasks, but none is ready. This does not wait for the update's deadline,
+    /// because users abandon such a version much earlier.</summary>
     public bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
     {
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
@@ -48,7 +47,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
             && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown);
     }
 
-    /// <summary>The rollback of an update increments the service's revision, and clears its previous one.</summary>
+    /// <summary>Detects a rollback, which increments the service's revision and clears its previous revision.</summary>
     public bool WasRolledBack(RecordedService recorded) =>
         state.ServiceNamed(recorded.Spec.Name) is { PreviousRevision: null } service
         && service.Revision == recorded.Revision + 1;

@@ -2,11 +2,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// Builds the keys (claims) of the store's secondary index, which maps each to the one object that owns it. This works
-/// like a unique constraint on addresses, ports and node numbers: a transaction that takes a used one is rejected.
-/// Claims that end in their owner's key never conflict: they are references, found by the <c>On…</c> prefixes.
-/// </summary>
+/// <summary>Builds claims: the keys of the store's secondary index. Each maps to the object that owns it.</summary>
+/// <remarks>Claims on addresses, ports and node numbers are unique constraints: a transaction that takes a used one is
+/// rejected. Claims that end in their owner's key never conflict. They record references, and are looked up by the
+/// prefixes that the <c>On…</c> methods return.</remarks>
 public static class Claim
 {
     private static readonly ReferenceKind[] IndexedKinds =
@@ -23,7 +22,7 @@ public static class Claim
 
     public static string OnNetwork(NetworkId network) => $"network/{network.Value}/";
 
-    /// <summary>A file is a secret or a config.</summary>
+    /// <summary>The prefix for the services that reference this secret or config.</summary>
     public static string OnFile(FileId file) => $"file/{file.Value}/";
 
     public static string OnNamespace(string name) => $"namespace/{name}/";

@@ -60,11 +60,9 @@ public static class SpecReferences
         ReferenceKind.AuthServer => GatewayOptions.AuthAddressesOf(spec.Labels).Select(address => address.Url),
     };
 
-    /// <summary>The references of the kind <see cref="ReferenceKind.FileVersion"/>, with their details.</summary>
     public static ImmutableArray<FileReference> FilesOf(ServiceSpec spec) =>
         spec.Template.AllSecrets().AddRange(spec.Template.AllConfigs());
 
-    /// <summary>The references of the kind <see cref="ReferenceKind.Volume"/>, with their details.</summary>
     public static IEnumerable<Mount> VolumesOf(ServiceSpec spec) => spec.Template.AllMounts()
         .Where(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch());
 

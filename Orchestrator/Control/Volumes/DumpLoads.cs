@@ -3,18 +3,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Restores a database dump into a new copy of a volume (a copy is the volume's data on one node). Only a
-/// running database can load a dump, so the service is switched to the new, empty copy first. Pure.
-/// <para><see cref="Begin"/> makes the new copy active (tasks mount it) and the earlier one stale (kept, but unused).
-/// A lock (hold) covers both. Tasks on the new copy are isolated: they get no traffic. After the load,
-/// <see cref="Complete"/> ends the isolation; after a failure, <see cref="Undo"/> returns to the earlier copy.</para>
-/// A draft collects one transaction's volume changes. A copy's slots are the replicas bound to it. Its generation is a
-/// timestamp that identifies the newest copy; nodes store it beside the data, but not while it is loading.</summary>
+/// <summary>Restores a database dump into a new copy of a volume. A copy is the volume's data on one node. Only a
+/// running database can load a dump, so the cutover to the new, empty copy happens before the load. Pure.</summary>
+/// <remarks>During the load, both copies are locked, and the tasks on the new copy are isolated from traffic. The
+/// earlier copy is stale: it is kept, but not mounted. A copy's generation is a timestamp that identifies the newest
+/// copy. Nodes store it beside the data, except during a load.</remarks>
 public static class DumpLoads
 {
-    /// <summary>The earlier copy keeps its generation, so that a failed load does not make it look newer.</summary>
+    /// <summary>Performs the cutover, including the replicas' bindings (slots). The earlier copy keeps its generation,
+    /// so that a failed load does not make it look newer.</summary>
     /// <param name="target">from <see cref="VolumeSwitch.Begin"/></param>
-    /// <param name="earlier">null if the name has no copy</param>
+    /// <param name="earlier">null if the volume has no copy yet</param>
     /// <param name="isCreated">false if the first task creates the target in the engine</param>
     internal static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
     {
@@ -26,8 +25,8 @@ public static class DumpLoads
                 earlier with { IsStale = true, Slots = [], Hold = hold, StoredGeneration = earlier.Generation });
     }
 
-    /// <summary>Makes the switch final, and ends the isolation of the tasks that wait for no other dump.</summary>
-    /// <returns>changes for the transaction that releases the holds</returns>
+    /// <summary>Makes the cutover final, and ends the isolation of the tasks that wait for no other dump.</summary>
+    /// <returns>changes for the transaction that releases the locks</returns>
     internal static IEnumerable<Change> Complete(
         StateSnapshot state, VolumeDraft draft, Volume loaded, DateTimeOffset now)
     {
@@ -37,8 +36,8 @@ public static class DumpLoads
         return EndIsolation(state, loaded, now);
     }
 
-    /// <summary>Switches the name back to the earlier copy, and deletes the new one. Its tasks stay isolated.</summary>
-    /// <returns>changes for the same transaction as the draft's</returns>
+    /// <summary>Rolls back to the earlier copy and deletes the new one, whose tasks stay isolated and stop.</summary>
+    /// <returns>changes to commit in one transaction with the volume changes in the draft</returns>
     internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
     {
         VolumeHolds.Release(draft, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
@@ -69,7 +68,8 @@ public static class DumpLoads
 
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Hold.IsLoading: true };
 
-    /// <summary>Whether isolation omits host ports. Only containers allow that: a process binds them itself.</summary>
+    /// <summary>Whether the task runs without its host ports while it is isolated. This is possible only for a
+    /// container, because a host process binds its ports itself.</summary>
     public static bool HasWithheldPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
         && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
@@ -87,7 +87,7 @@ public static class DumpLoads
         return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts)) ?? DependencyLoad(state, draft, task);
     }
 
-    /// <summary>A loading copy of a service whose network or volumes the task shares, like a sidecar.</summary>
+    /// <summary>Finds a loading copy of a service whose network or volumes the task shares.</summary>
     private static Volume? DependencyLoad(StateSnapshot state, VolumeDraft draft, ServiceTask task)
     {
         var spec = state.SpecOf(task);
@@ -107,7 +107,7 @@ public static class DumpLoads
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
-        // Require checks the version: if two loads end at once, each must not assume that the other ends the isolation.
+        // These version checks serialize concurrent loads, so that neither leaves ending the isolation to the other.
         foreach (var other in others)
             yield return Change.Require(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);

@@ -57,6 +57,5 @@ public static class Formats
     /// <summary>The records that version 0.4 added to keep data and availability through operations.</summary>
     public const int DataSafety = 17;
 
-    /// <summary>The fields that version 0.5 added.</summary>
     public const int Version05 = 18;
 }

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>Targets one slot (a replica, like a StatefulSet's ordinal) of a service instead of all its tasks.</summary>
-/// <remarks>An "entry" is a backend of a service name (like a Kubernetes Service): <c>db</c> or <c>db.2</c>.</remarks>
+/// <summary>Targets one replica of a service by its slot number, which is like a StatefulSet ordinal.</summary>
+/// <remarks>An entry names a backend: <c>db</c> for all tasks of that service, or <c>db.2</c> for one slot.</remarks>
 public static class SlotTargets
 {
     private const string PortPrefix = "swarmnet.slot=";

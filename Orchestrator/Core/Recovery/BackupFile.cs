@@ -24,8 +24,7 @@ public static class BackupFile
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
         Stream source, string passphrase, int limit, CancellationToken ct)
     {
-        var header = await ReadUpToAsync(source, BackupKey.HeaderSize, ct);
-        using var key = BackupKey.Open(header, passphrase);
+        using var key = BackupKey.Open(await ReadUpToAsync(source, BackupKey.HeaderSize, ct), passphrase);
         using var content = new MemoryStream();
         var isLast = false;
         for (var number = 0UL; !isLast; number++)
@@ -53,7 +52,6 @@ public static class BackupFile
         return bytes.Length == count ? bytes : throw BackupKey.Truncated();
     }
 
-    /// <summary>Returns fewer bytes at the end of the file.</summary>
     private static async Task<byte[]> ReadUpToAsync(Stream source, int count, CancellationToken ct)
     {
         var bytes = new byte[count];

@@ -37,7 +37,6 @@ public static class InternalAuthority
         return leaf.RawData;
     }
 
-    /// <summary>A request that names only the host.</summary>
     public static CertificateRequest RequestFor(string host, ECDsa key)
     {
         var (subject, names) = (new X500DistinguishedNameBuilder(), new SubjectAlternativeNameBuilder());

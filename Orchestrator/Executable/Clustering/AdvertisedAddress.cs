@@ -7,15 +7,14 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>
-/// Checks a manager's advertised address. An address that the host lacks may be outdated, be forwarded by NAT, or
-/// belong to the original of which this host is a clone, such as a copied VM with the same node identity.
-/// </summary>
+/// <summary>Checks a manager's advertised address. If no local interface has it, it may be outdated or behind NAT. This
+/// host may also be a clone (a copied VM with the same node identity) whose original still has the address.</summary>
 internal static class AdvertisedAddress
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Whether another host serves this identity there. Call before listening: NAT may lead here.</summary>
+    /// <summary>Whether another host responds at the address with this node's identity. Call this before listening,
+    /// because NAT may forward the connection back to this host.</summary>
     /// <param name="address"><c>ip:port</c></param>
     public static async Task<bool> IsServedElsewhereAsync(string address, LiveIdentity identity, TimeProvider time) =>
         ParseIfRemote(address) is { } remote && await ReachesNodeAsync(remote, identity, time, CancellationToken.None);

@@ -34,8 +34,7 @@ internal static class GroupEndpoints
     private static async Task<RaftGroup> JoinAsync(HttpContext context, GroupAdmission group, PeerIdentity peer)
     {
         var body = await ClusterCall.ReadAsync(context, MaxBodyBytes, context.RequestAborted);
-        var request = RecordSerializer.Deserialize<RaftJoinRequest>(body);
-        return await group.JoinAsync(peer, request, context.RequestAborted);
+        return await group.JoinAsync(peer, RecordSerializer.Deserialize<RaftJoinRequest>(body), context.RequestAborted);
     }
 
     private static async Task RespondAsync(

@@ -5,10 +5,8 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>
-/// Refuses a second host with the identity of a connected node, such as a server that was started from its snapshot.
-/// A host that has only changed its address differs from a clone in that its earlier session stops sending heartbeats.
-/// </summary>
+/// <summary>Rejects a second host with the identity of a connected node, such as a VM started from a snapshot. The
+/// heartbeats of the existing session identify a clone: they stop if the node has merely changed its address.</summary>
 internal sealed class CloneGuard(SessionsContext context)
 {
     /// <summary>A clone that has not connected for this long is gone. Agents retry at least every 12 s.</summary>
@@ -17,7 +15,7 @@ internal sealed class CloneGuard(SessionsContext context)
     private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _refused = new();
     private readonly DateTimeOffset _startedAt = context.Sessions.Now;
 
-    /// <summary>A clone's address is stored, so it stays refused while the original restarts or reconnects.</summary>
+    /// <summary>Stores a clone's address, to keep rejecting it while the original restarts or reconnects.</summary>
     /// <param name="address">the source address of the request</param>
     /// <exception cref="RefusedException">another host is connected as that node</exception>
     public async Task RequireOriginalAsync(NodeId node, string address, CancellationToken ct)

@@ -13,7 +13,7 @@ internal sealed class TaskStreams(
     /// <summary>Includes opening the streams. A hung runtime loses only its own node's statistics.</summary>
     private static readonly TimeSpan StatsTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Version 0.1 ignores <see cref="LogOptions.SendsUsage"/>, and must send no lines then.</summary>
+    /// <summary>Version 0.1 ignores <see cref="LogOptions.SendsUsage"/> and sends logs, so request none.</summary>
     private static readonly LogOptions StatsAsLog = new() { SendsUsage = true, Tail = 0 };
 
     /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap.</summary>

@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>How to start the proxy. The daemon stores it, so that the network helper can do the same.</summary>
+/// <summary>The proxy's command line. It is stored on disk, so that the network helper can restart the proxy.</summary>
 /// <param name="Router">path of the node's network namespace for overlay traffic, in which the proxy runs</param>
 internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<string> Arguments)
 {
@@ -59,12 +59,12 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
 
     private string Text() => string.Join('\0', [Binary, Router, .. Arguments]);
 
-    /// <summary>False only for a development build whose assemblies, loaded on demand, are not public.</summary>
+    /// <summary>False only for a development build whose lazily loaded assemblies are not world-readable.</summary>
     private static bool CanRunUnprivileged(string binary) => !File.Exists($"{binary}.dll")
-        || (IsPublic($"{binary}.dll")
-            && IsPublic(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "System.Private.CoreLib.dll")));
+        || (IsWorldReadable($"{binary}.dll")
+            && IsWorldReadable(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "System.Private.CoreLib.dll")));
 
-    private static bool IsPublic(string file)
+    private static bool IsWorldReadable(string file)
     {
         for (var parent = Path.GetDirectoryName(file); parent is not null; parent = Path.GetDirectoryName(parent))
             if (!File.GetUnixFileMode(parent).HasFlag(UnixFileMode.OtherExecute))

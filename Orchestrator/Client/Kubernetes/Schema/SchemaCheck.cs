@@ -2,7 +2,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes.Schema;
 
-/// <summary>Applies <see cref="KubernetesSchema"/> to an object.</summary>
 internal static class SchemaCheck
 {
     /// <summary>Reports unknown fields, wrong types, and the fields that are warned about or refused.</summary>

@@ -6,13 +6,14 @@ namespace Orchestrator.Control.Autoscaling.Forecasting;
 /// <summary>The forecasts of one autoscaled service, and the replicas that they call for.</summary>
 public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
 {
-    /// <summary>Per second. A lower predicted rate neither scales a service up from zero nor keeps it up.</summary>
+    /// <summary>The lowest forecast, in requests per second, that requires at least one replica.</summary>
     private const double MinRequestRate = 1.0 / 60;
 
-    /// <summary>The history receives the last samples of a step a little after its end.</summary>
+    /// <summary>The last samples of a 5-minute interval reach the history shortly after the interval ends.</summary>
     private static readonly TimeSpan RecordingDelay = TimeSpan.FromSeconds(15);
 
-    /// <summary>The end of the history that <see cref="Fit"/> reads. Its result changes only with this time.</summary>
+    /// <summary>The end of the last fully recorded interval. <see cref="Fit"/> reads the history up to this time, so
+    /// its result changes only when this time does.</summary>
     public static DateTimeOffset HistoryEnd(DateTimeOffset now)
     {
         var recorded = now - RecordingDelay;
@@ -47,7 +48,7 @@ public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
             foreach (var target in policy.Targets.Where(target => target.Metric == metric))
             {
                 var needed = peak / target.PerTask(spec);
-                // An idle task uses CPU and memory too, so its own history would prevent scaling to zero.
+                // Ignore a load that fits one task, or an idle task's CPU and memory would prevent scaling to zero.
                 if (needed <= 1 || !double.IsFinite(needed))
                     continue;
                 var replicas = int.CreateSaturating(Math.Ceiling(needed));

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-/// <remarks>A copy is a volume on one node, with the data of replicas (slots). A task's volumes move as one.</remarks>
+/// <remarks>A copy is a volume's data on one node. All volumes that one task mounts move together.</remarks>
 public static class DrainMoves
 {
     /// <summary>The number of target nodes tried for one volume in one drain.</summary>
@@ -14,7 +14,7 @@ public static class DrainMoves
     private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TargetWaitLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>The volumes left to move in this drain. Failed ones count only if the target was at fault.</summary>
+    /// <summary>The volumes left to move. A failed move is retried only if its target was at fault.</summary>
     public static IEnumerable<Volume> Remaining(StateSnapshot state, Node node)
     {
         if (Draining.MoveRequestOf(node) is null)
@@ -38,7 +38,7 @@ public static class DrainMoves
         if (MayRecover(node, SourceWaitLimit, now)
             || MoveRecords.AllIn(state).Any(move => !move.IsFinished && move.Source == node.Id))
             return [];
-        // A volume with a hold is reserved by another backup, restore or move.
+        // Skip volumes that another backup, restore or move has locked.
         var group = Remaining(state, node).Where(copy => copy.Hold is null)
             .Select(copy => new MoveGroup(state, [copy], now))
             .FirstOrDefault(next => next.Copies.All(copy => copy.Hold is null) && !AwaitsStandbys(state, next));
@@ -86,7 +86,8 @@ public static class DrainMoves
     private static ImmutableArray<Change> Failure(VolumeMove move, string reason) =>
         [Change.Create(move with { Phase = VolumeMovePhase.Failed, Message = reason })];
 
-    /// <summary>The node became unready recently. The time may lie ahead, if a previous leader's clock did.</summary>
+    /// <summary>Whether the node became unready within the limit. A previous leader with a fast clock may have stored a
+    /// time in the future, so the absolute difference counts.</summary>
     private static bool MayRecover(Node node, TimeSpan limit, DateTimeOffset now) =>
         !node.IsReady && (now - node.Status.Since).Duration() < limit;
 
@@ -104,7 +105,7 @@ public static class DrainMoves
             .ThenBy(node => state.UsageOf(node.Id).Tasks);
     }
 
-    /// <summary>The data need not move: each service that uses it may always start without it.</summary>
+    /// <summary>The data need not move, because every service that uses it may always fail over without it.</summary>
     private static bool IsDisposable(StateSnapshot state, Volume copy) => !copy.Slots.IsEmpty && copy.Slots.All(slot =>
         state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]) is { } service
         && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Always);

@@ -3,8 +3,9 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>One copy of a named local volume: its data on one node. Most names have one; global services, replicas that
-/// share a name, <c>volume reset</c> and failovers leave several. A copy is current, or stale once replaced.</summary>
+/// <summary>One copy of a named local volume: its data on one node. Most volumes have one copy. Global services,
+/// replicas that share a volume name, <c>volume reset</c> and failovers create several. Tasks mount a current copy; a
+/// copy that has been replaced is stale.</summary>
 [MessagePackObject]
 public sealed record Volume : IStoreObject, INamespaced
 {
@@ -24,7 +25,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>Name in the engine: <see cref="Name"/>, with a suffix if a stale copy there has that name.</summary>
     [Key(5)] public required string EngineName { get; init; }
 
-    /// <summary>Slots whose data is here, such as <c>db.1</c>. Names, not IDs, so they outlive the service.</summary>
+    /// <summary>The replicas whose data is here, such as <c>db.1</c>. Names, unlike IDs, outlive the service.</summary>
     [Key(6)] public ImmutableArray<string> Slots { get; init; } = [];
 
     /// <summary>One of several independent copies. Otherwise every task that mounts the name runs here.</summary>
@@ -36,7 +37,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The engine has created it, so an agent must not create it again, empty.</summary>
     [Key(9)] public bool IsCreated { get; init; }
 
-    /// <summary>The engine's volume has <see cref="Id"/> as a label. One that existed before cannot get it.</summary>
+    /// <summary>The engine's volume has <see cref="Id"/> as a label. A pre-existing volume cannot get it.</summary>
     [Key(10)] public bool IsLabelled { get; init; }
 
     /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
@@ -45,7 +46,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
     [Key(12)] public string Warning { get; init; } = "";
 
-    /// <summary>Reserves this copy for an operation such as a move; null if there is none.</summary>
+    /// <summary>The lock of an operation such as a move; null if the copy is not locked.</summary>
     [Key(13)] public VolumeHold? Hold { get; init; }
 
     /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
@@ -57,21 +58,22 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
     [Key(16)] public long StoredGeneration { get; init; }
 
-    /// <summary>The row has no data, and records the volume's removal at <see cref="Generation"/>: the node may still
-    /// have copies that a cluster state restored from a backup does not list.</summary>
+    /// <summary>The row has no data, and records that the volume was removed at <see cref="Generation"/>. It is needed
+    /// because the node may still have copies that are missing from a cluster state restored from a backup.</summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
-    /// <summary>Orders the copies of a name: when this one last became current or stale, in Unix milliseconds, raised
-    /// above the others' values. A counter would repeat after a cluster restore.</summary>
+    /// <summary>Orders the copies of a volume. It is the time when this copy last became current or stale, in Unix
+    /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a
+    /// counter would repeat after the cluster is restored from a backup.</summary>
     public long Generation =>
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
-    /// <summary>The data's ID. A move keeps it; it changes when the name starts over, as after a reset.</summary>
+    /// <summary>The data's ID. A move keeps it; it changes when the volume starts over, as after a reset.</summary>
     public string Lineage => Origin.Length > 0 ? Origin : Id;
 
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
 
-    /// <summary>A name is bound to one node at most. Encoded, because volume names are case-sensitive.</summary>
+    /// <summary>Allows only one bound copy per volume. Hex-encoded, because volume names are case-sensitive.</summary>
     public string? UniqueName => IsBound ? Convert.ToHexString(Encoding.UTF8.GetBytes(Name)) : null;
 
     public string Namespace => EngineNames.NamespaceOf(Name);
@@ -112,7 +114,7 @@ public sealed record VolumeInventory
 
     public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
 
-    /// <summary>The volume is listed, or would be if it existed.</summary>
+    /// <summary>Whether the inventory reliably shows if this volume exists, despite its size and name limits.</summary>
     public bool Covers(string name) => CanList(name) && (Volumes.Length < MaxVolumes || Find(name) is not null);
 
     public static bool CanList(string? name) => name is { Length: > 0 }
@@ -141,7 +143,7 @@ public sealed record EngineVolume
     /// <summary>Stored by managers only if it is authentic and was newer than the copy's row.</summary>
     [Key(4)] public VolumeIdentity? Identity { get; init; }
 
-    /// <summary>The <see cref="Volume.Name"/> that it is a copy of: its name without the suffix of its id.</summary>
+    /// <summary>The <see cref="Volume.Name"/> of this copy: its engine name without any ID suffix.</summary>
     public string CopyOf => Id.Length >= 8 && Name.EndsWith($"-{Id[..8]}", StringComparison.Ordinal)
         ? Name[..^9]
         : Identity?.Name ?? Name;

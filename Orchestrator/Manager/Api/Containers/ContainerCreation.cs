@@ -14,7 +14,8 @@ using Orchestrator.Manager.Api.Scheduling;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary><c>POST /containers/create</c> on a cluster: reserves a node through Raft, and creates it there.</summary>
+/// <summary>Handles <c>POST /containers/create</c>. On a cluster, it reserves a node through Raft, and then creates
+/// the container there.</summary>
 internal sealed class ContainerCreation(HttpContext http, ApiContext context, EngineView view, ContainerRequest request)
 {
     /// <summary>An attempt fails only when another manager has placed a container.</summary>

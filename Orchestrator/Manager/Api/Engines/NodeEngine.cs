@@ -17,7 +17,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     public static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Every engine accepts this minor API version: it is the highest minimum, that of Engine 29.0.</summary>
+    /// <summary>The minor API version that Engine 29.0 requires. No other engine has a higher minimum.</summary>
     private const int HighestMinimumVersion = 44;
 
     /// <summary>For swarmnet's own calls. Forwarded calls last as long as their client waits.</summary>
@@ -42,7 +42,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     public string Name => Node?.Description.Hostname ?? "this host";
 
-    /// <summary>The engine failed a ping with a longer timeout than a listing's, and every ping since.</summary>
+    /// <summary>Set when a ping fails despite a longer timeout than list requests use. A success clears it.</summary>
     public bool IsUnresponsive { get; private set; }
 
     /// <summary>The result of the last network listing.</summary>
@@ -72,7 +72,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     public async ValueTask<int> VersionAsync(CancellationToken ct) =>
         _version is > 0 and var known ? known : await PingAsync(PingTimeout, ct);
 
-    /// <summary>As of the last ping: 2 means BuildKit. An engine that hangs delays only the first call.</summary>
+    /// <summary>The builder from the last ping; 2 means BuildKit. A hung engine delays only the first call.</summary>
     public async ValueTask<string> BuilderVersionAsync(CancellationToken ct)
     {
         if (_builderVersion is not null)
@@ -84,7 +84,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     }
 
     /// <param name="target">escaped path and query, without a version</param>
-    /// <param name="version">the client's; the engine gets the nearest one that it accepts</param>
+    /// <param name="version">the client's minor API version; the engine gets the nearest one that it accepts</param>
     public async Task<HttpRequestMessage> CreateRequestAsync(
         HttpMethod method, string target, int version, CancellationToken ct)
     {
@@ -176,7 +176,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
             ActivityHeadersPropagator = null,
             // An idle connection to another node occupies one of its streams.
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(15),
-            // An abandoned stream has no end to wait for.
+            // Do not drain an abandoned response: a streaming one may never end.
             MaxResponseDrainSize = 0,
         });
 

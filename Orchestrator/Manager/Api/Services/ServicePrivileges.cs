@@ -6,18 +6,15 @@ using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>
-/// Prevents privilege escalation. To control (change or exec into) a service, a caller must hold the host permissions
-/// that it needs, such as for bind mounts, and its service account's permissions. The same goes for every service
-/// linked to it as by Docker's <c>--volumes-from</c> or <c>--network container:</c>, where a "sharer" uses the volumes
-/// or network of a "source". A spec's restrictions record the host permissions that its author lacked.
-/// </summary>
+/// <summary>Prevents privilege escalation. To control a service (change it or exec into it), a caller must hold the
+/// host permissions that the service needs, such as for bind mounts, and those of its service account.</summary>
+/// <remarks>The checks extend to linked services. A "sharer" uses the volumes or network of a "source", as with
+/// Docker's <c>--volumes-from</c> or <c>--network container:</c>. A spec's restrictions record the host permissions
+/// that its author lacked.</remarks>
 internal static class ServicePrivileges
 {
-    /// <summary>
-    /// Skips these checks. Only the administrator and deploy webhooks have it. A webhook's creator was checked, and a
-    /// webhook changes only the image version.
-    /// </summary>
+    /// <summary>Skips these checks. Only the administrator and deploy webhooks have this permission. A webhook's
+    /// creator was already checked, and a webhook changes only the image version.</summary>
     private static readonly Permission SkipChecks = new(Verb.Update, "service-image");
 
     /// <summary>Called for every transaction of the API, on each attempt.</summary>
@@ -67,22 +64,22 @@ internal static class ServicePrivileges
             RequireControl(manager, state, service);
     }
 
-    /// <summary>Authorizes a write, stores its restrictions, and adds guards (version preconditions).</summary>
+    /// <summary>Authorizes a write, stores its restrictions, and adds version preconditions.</summary>
     private static ImmutableArray<Change> AdmitWrite(
         ManagerContext manager, StateSnapshot state, Service next, ImmutableArray<Change> changes)
     {
         var old = state.Service(next.Id);
-        changes = WithGuard(changes, AccountGuard(state, old, next));
+        changes = WithPrecondition(changes, AccountPrecondition(state, old, next));
         var isChecked = !manager.Caller.Has(SkipChecks);
         var callerRestrictions =
             isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
-        // Once access control is set up, even the write of an unchecked caller must not give a sharer new access.
+        // Once access control is set up, even a caller that skips the checks must not give a sharer new access.
         var hasChecks = isChecked || state.Access is not null;
         if (hasChecks && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
         {
             RequireControlOfBoth(manager, state, old, next, imposed: restrictions & callerRestrictions);
-            changes = WithGuard(changes, AdmitSharing(manager, state, old, next, callerRestrictions));
+            changes = WithPrecondition(changes, AdmitSharing(manager, state, old, next, callerRestrictions));
         }
         return restrictions == next.Spec.Restrictions
             ? changes
@@ -95,18 +92,19 @@ internal static class ServicePrivileges
         if (old is not null)
             RequireControl(manager, state, old);
         RequireControl(manager, state, next);
-        // A new restriction could prevent an idle job from running, which only its finished tasks show.
+        // A new restriction could keep an idle job from running, so check the access that its finished tasks needed.
         if (old is not null && (imposed & ~old.Spec.Restrictions) != HostRestrictions.None)
             RequireControl(manager, state, old, withFinishedTasks: true);
     }
 
-    private static ImmutableArray<Change> WithGuard(ImmutableArray<Change> changes, Change? guard) =>
-        guard is { } added && !changes.Any(change => change.Table == added.Table && change.Key == added.Key)
+    private static ImmutableArray<Change> WithPrecondition(ImmutableArray<Change> changes, Change? precondition) =>
+        precondition is { } added && !changes.Any(change => change.Table == added.Table && change.Key == added.Key)
             ? changes.Add(added)
             : changes;
 
-    /// <summary>Denies new access to untrusted sharers. No guard can require that a sharer or source is absent, so
-    /// racing writes are serialized by updating the access settings. Returns that update; null if unneeded.</summary>
+    /// <summary>Rejects a write that gives an untrusted sharer new access. No precondition can require that a sharer or
+    /// source does not exist, so concurrent writes are serialized by a no-op update of the access settings.</summary>
+    /// <returns>that update; null if it is not needed</returns>
     private static Change? AdmitSharing(
         ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions callerRestrictions)
     {
@@ -121,7 +119,7 @@ internal static class ServicePrivileges
     }
 
     /// <returns>a precondition that the service account stays unchanged; null without an account</returns>
-    private static Change? AccountGuard(StateSnapshot state, Service? old, Service next)
+    private static Change? AccountPrecondition(StateSnapshot state, Service? old, Service next)
     {
         if (ServiceOptions.ServiceAccount.Of(next.Spec) is not { Length: > 0 } name)
             return null;
@@ -139,7 +137,8 @@ internal static class ServicePrivileges
         && !state.Claims.StartingWith(Claim.OnSharedService(created.Namespace, created.Spec.Name)).Any()
         && !HostNeeds.Of(created.Spec, state, apiPort).Any();
 
-    /// <summary>The write links a restricted sharer to a source in a way that concurrent writers cannot see.</summary>
+    /// <summary>Whether the write adds a source, or keeps one on a service that had no restrictions before. A
+    /// concurrent write to that source would not see this restricted sharer yet.</summary>
     private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
         old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
 
@@ -152,7 +151,8 @@ internal static class ServicePrivileges
             _ => change,
         });
 
-    /// <summary>Sharing counts in both directions: a source chooses the files and traffic of its sharers.</summary>
+    /// <summary>Requires the permissions of the service and of all linked services. Links count in both directions,
+    /// because a source controls the files and traffic of its sharers.</summary>
     public static void RequireControl(
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
@@ -201,7 +201,7 @@ internal static class ServicePrivileges
             select access;
     }
 
-    /// <summary>A sharer that was admitted while its source had no access would inherit it unchecked.</summary>
+    /// <summary>Rejects untrusted sharers, which would inherit the service's new access without any check.</summary>
     private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
     {
         var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.Sharers(state, source));

@@ -86,12 +86,11 @@ internal static class ClusterResolver
         // The empty answer for MX makes a mail client use the name's address (RFC 5321, section 5.1).
         if (type is not (DnsReply.TypeA or DnsReply.TypeAaaa or MxType or AnyType))
             return null;
-        var named = found.Addresses;
 
         // Only a service name (like a Kubernetes Service) has Endpoints. It can be removed or shadowed: short TTL.
-        var ttl = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
-        var texts = (type is DnsReply.TypeA or AnyType ? named.V4 : [])
-            .Concat(type is DnsReply.TypeAaaa or AnyType ? named.V6 : []);
+        var ttl = found.Addresses.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
+        var texts = (type is DnsReply.TypeA or AnyType ? found.Addresses.V4 : [])
+            .Concat(type is DnsReply.TypeAaaa or AnyType ? found.Addresses.V6 : []);
         return Shuffled([.. texts], random).Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
     }
 

@@ -26,14 +26,14 @@ internal static class BindMount
         // The thread stays in the container's namespace, so it is never used again.
         var thread = new Thread(() =>
         {
-            // Binds the function now: from inside, the loader would search the container's files for libraries.
+            // Resolve the P/Invoke now: after setns, the loader would search the container's files for libraries.
             _ = LibC.umount2("", LibC.MNT_DETACH);
             if (LibC.unshare(LibC.CLONE_FS) != 0 || LibC.setns(mountNamespace, LibC.CLONE_NEWNS) != 0)
             {
                 error = Errno.Last;
                 return;
             }
-            // Nothing can be mounted on a deleted file. This fails harmlessly if an earlier attempt was interrupted.
+            // Unmount first: nothing can be mounted on a deleted file. After an interrupted attempt, this just fails.
             _ = LibC.umount2(target, LibC.MNT_DETACH);
             if (LibC.syscall(MoveMount, descriptor, NoPath, LibC.AT_FDCWD, path, FromDescriptor) != 0)
                 error = Errno.Last;
@@ -61,10 +61,8 @@ internal static class BindMount
         return tree >= 0 ? new SafeFileHandle(tree, ownsHandle: true) : throw new Win32Exception(error);
     }
 
-    /// <summary>
-    /// Moves the thread to a new mount namespace, in which the path is read-only. A clone inherits that flag, whereas
-    /// setting it on the clone needs Linux 5.12.
-    /// </summary>
+    /// <summary>Moves the thread to a new mount namespace, in which the path is read-only. A cloned mount inherits that
+    /// flag, whereas setting it on the clone would need Linux 5.12.</summary>
     private static bool MountReadOnly(string path) =>
         LibC.unshare(LibC.CLONE_NEWNS) == 0
         && LibC.mount("", "/", null, LibC.MS_REC | LibC.MS_PRIVATE, null) == 0

@@ -2,24 +2,21 @@ using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Detects whether a container ended because the engine restarted.
-/// The engine records neither why a container ended nor when the engine started. But it keeps its events in memory
-/// only, so a start or exit before the oldest event happened under an earlier engine process. Without live-restore, no
-/// container survives that process: it stops them, or after a crash its successor does.
-/// </summary>
+/// <summary>Detects whether a container ended because the Docker engine restarted.</summary>
+/// <remarks>The engine records neither why a container ended nor when the engine started. But it keeps events only in
+/// memory, so a container that started before the oldest event was started by an earlier engine process. Without
+/// live-restore, no container survives a restart: the old process stops it at shutdown, or the new process stops it
+/// after a crash.</remarks>
 internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
 {
     /// <summary>The engine keeps only 256 events, a few of which may be newer than the request.</summary>
     private const int NearlyFull = 200;
 
-    /// <summary>
-    /// UTC ticks; the maximum until live-restore is seen enabled. The engine reports only its present setting, so an
-    /// exit before that moment may have happened without live-restore.
-    /// </summary>
+    /// <summary>When live-restore was first seen enabled, in UTC ticks; the maximum while it is disabled. The engine
+    /// reports only its present setting, so an earlier exit may have happened without live-restore.</summary>
     private long _liveRestoreSince = long.MaxValue;
 
-    /// <summary>The restart that enables live-restore still ends all containers.</summary>
+    /// <summary>Records the time, because the restart that enables live-restore still ends all containers.</summary>
     public void SetLiveRestore(bool isEnabled)
     {
         if (isEnabled)
@@ -41,10 +38,8 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
             && finished.UtcTicks < Volatile.Read(ref _liveRestoreSince);
     }
 
-    /// <returns>
-    /// in nanoseconds, the earliest known moment of the present engine process; null if that process has started the
-    /// container, or if its start is unknown
-    /// </returns>
+    /// <returns>the earliest time at which the current engine process is known to have run, in Unix nanoseconds; null
+    /// if that process started the container, or if the time is unknown</returns>
     private async Task<long?> FindEngineStartAsync(ContainerObservation ended, CancellationToken ct)
     {
         var now = EngineTime.Nanoseconds(time.GetUtcNow());
@@ -68,11 +63,11 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
         }
         if (count < NearlyFull)
             return oldest; // the engine has dropped no older event
-        // A later time means that the clock was set back.
+        // Older events may be lost, so use the bridge's creation time, unless the clock has been set back since.
         return await FindBridgeCreationAsync(ct) is { } created && created <= now ? created : null;
     }
 
-    /// <summary>An engine creates its default network again at each start that no container has survived.</summary>
+    /// <summary>The engine recreates its default bridge at each start, unless a container has survived.</summary>
     private async Task<long?> FindBridgeCreationAsync(CancellationToken ct)
     {
         var bridge = await client.FindAsync(

@@ -2,16 +2,16 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Emulates volume subpaths for engines before API 1.45. Each becomes a bind mount of a pin: a host mount of
-/// the subpath, created by <see cref="VolumeSubpaths"/>. The volume is also mounted below a masked directory, so that
-/// the engine counts it as in use. Pure.</summary>
+/// <summary>Emulates volume subpaths for engines before API 1.45. <see cref="VolumeSubpaths"/> mounts each subpath on
+/// the host, and the container gets a bind mount of that mount point. The whole volume is also mounted below a masked
+/// directory, so that the engine counts it as in use. Pure.</summary>
 internal static class SubpathMounts
 {
     private const string Hidden = "/dev/.swarmnet-volumes";
 
     private static readonly Version SubpathApi = new(1, 45);
 
-    /// <summary>A list in the request replaces the engine's, so this has all that Engine 20.10 to 25 mask.</summary>
+    /// <summary>Setting masked paths replaces the defaults, so this repeats those of Engine 20.10 to 25.</summary>
     private static readonly ImmutableArray<string> Masked =
     [
         "/proc/acpi", "/proc/asound", "/proc/interrupts", "/proc/kcore", "/proc/keys", "/proc/latency_stats",
@@ -25,7 +25,7 @@ internal static class SubpathMounts
     public static bool AreEmulated(RuntimeTask task, Version api) =>
         api < SubpathApi && task.Container.Mounts.Any(IsSubpath);
 
-    /// <param name="pins">has an entry for each subpath mount, named by its position among them</param>
+    /// <param name="pins">the directory with the subpaths' mount points on the host, named 0, 1, and so on</param>
     public static Engine.CreateContainerParameters Map(RuntimeTask task, Version api, string pins)
     {
         var subpaths = task.Container.Mounts.Where(IsSubpath).ToArray();

@@ -4,7 +4,8 @@ using Orchestrator.Contracts;
 namespace Orchestrator.Manager.Api.Services.Specs;
 
 /// <summary>Restores the fields that Docker's clients do not know, and therefore omit from every update.</summary>
-/// <remarks>The pod, and if otherwise unchanged, a host port's address and range, and a file's pinning.</remarks>
+/// <remarks>These are the pod's further containers, the address and range of an otherwise unchanged host port, and
+/// whether an otherwise unchanged secret or config is pinned to its version.</remarks>
 internal static class OmittedFields
 {
     public static void Restore(ServiceSpecDto sent, ServiceSpec stored)
@@ -32,7 +33,8 @@ internal static class OmittedFields
         sent.Pod ??= PodMapper.Write(stored.Pod);
     }
 
-    /// <summary>Clients before API 1.44 send only CredentialSpec and SELinuxContext, even if they are null.</summary>
+    /// <summary>Clients before API 1.44 omit the newer privileges. They are recognized by an explicit null
+    /// CredentialSpec, which they always send.</summary>
     private static void RestorePrivileges(PrivilegesDto? sent, ContainerSpec stored)
     {
         if (sent is not { CredentialSpec.ValueKind: JsonValueKind.Null, NoNewPrivileges: null }

@@ -10,7 +10,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 /// <summary>Limits the proxy's connections, and reads their first bytes before TLS and HTTP begin.</summary>
-/// <remarks>The mesh listener gets redirected calls between services; the others are the ingress gateway's.</remarks>
+/// <remarks>The mesh listener receives service-to-service calls. The other listeners serve ingress traffic.</remarks>
 internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -52,12 +52,13 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket,
         (IPEndPoint)connection.LocalEndPoint!);
 
-    /// <summary>Null unless the client is a local task. The host rewrites an external client's destination, but not a
-    /// task's, to an address of the uplink: the veth pair from the host to the overlay's network namespace.</summary>
+    /// <summary>Identifies a client that is a local task; null for any other client. The uplink is the veth pair from
+    /// the host to the overlay's network namespace. The host rewrites the destination of external connections to an
+    /// uplink address, so a connection with another original destination comes from a task.</summary>
     private static TaskOrigin? OriginOf(ConnectionContext connection, TaskClients clients)
     {
         if (!clients.IsUplink(ClientAddress.Unmap(((IPEndPoint)connection.LocalEndPoint!).Address)))
-            return null; // the proxy does not run in that namespace
+            return null; // the proxy does not run in the overlay's network namespace
         var dialled = DestinationOf(connection).Address;
         return clients.IsUplink(dialled)
             ? null
