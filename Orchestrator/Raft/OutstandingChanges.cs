@@ -7,7 +7,6 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
 {
     private readonly List<WaitingChange> _all = [];
 
-    /// <summary>Proposes the change. A rejected change fails immediately.</summary>
     public void Add(NodeRequest.Change change, RaftCore core, long now)
     {
         change.TakenAt = now;

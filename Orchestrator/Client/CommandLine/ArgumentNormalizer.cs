@@ -99,7 +99,6 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         return Find(name) is not null || GlobalOptions.MayFollowCommand(name);
     }
 
-    /// <summary>A global flag that may follow a command, unless the command has its own flag of that name.</summary>
     private bool IsGlobal(string name) => GlobalOptions.MayFollowCommand(name) && Find(name) is null;
 
     private int RequestHelp(int i)

@@ -5,7 +5,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Prints help: examples first, then usage, commands and options.</summary>
 internal static class HelpWriter
 {
     private const int Indent = 2;
@@ -104,7 +103,6 @@ internal static class HelpWriter
             output.WriteLine($"  {example}");
     }
 
-    /// <summary>Returns the option's names with the value placeholder, and its description.</summary>
     public static KeyValuePair<string, string> Describe(Option option)
     {
         var alias = option.Aliases.FirstOrDefault(name => name.Length == 2);

@@ -14,7 +14,6 @@ internal sealed class PrivateFolder(string folder)
         ? Directory.GetFiles(folder).Select(path => Path.GetFileName(path))
         : [];
 
-    /// <returns>null if there is no such file</returns>
     public byte[]? Read(string name) => File.Exists(PathOf(name)) ? File.ReadAllBytes(PathOf(name)) : null;
 
     public void Write(string name, byte[] content) => SecretFile.Write(PathOf(name), content);

@@ -5,7 +5,6 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Writes JSON, compact or indented by four spaces, with minimal escaping.</summary>
 public static class JsonText
 {
     public static string Compact(JsonNode? node) => Write(node, indented: false);

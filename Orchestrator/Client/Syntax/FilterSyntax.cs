@@ -6,7 +6,6 @@ namespace Orchestrator.Client.Syntax;
 /// <summary>--filter key=value, as the JSON of the <c>filters</c> query parameter.</summary>
 public static class FilterSyntax
 {
-    /// <summary>null for no filters.</summary>
     public static string? ToJson(IReadOnlyList<KeyValuePair<string, string>> filters)
     {
         if (filters.Count == 0)

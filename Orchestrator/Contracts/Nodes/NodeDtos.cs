@@ -87,7 +87,6 @@ public sealed record NodeStatusDto
 
     public string? Message { get; set; }
 
-    /// <summary>IP address.</summary>
     public string? Addr { get; set; }
 }
 

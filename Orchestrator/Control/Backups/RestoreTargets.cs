@@ -5,7 +5,7 @@ using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Selects the node for a restored volume. Its siblings are the other volumes of its tasks. Pure.</summary>
+/// <summary>Selects the node to restore a volume on. Siblings are other volumes that its tasks use. Pure.</summary>
 public sealed class RestoreTargets(StateSnapshot state, string ns, string volume)
 {
     /// <summary>Bounds the cost: each candidate is checked by simulating a move of the volume's tasks.</summary>
@@ -14,7 +14,7 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
     private readonly VolumeSiblings _siblings = new(state, ns);
     private MoveGroup? _simulatedMove;
 
-    /// <summary>Current specs decide: a task on a dead node may still have an outdated one.</summary>
+    /// <summary>The services that mount it, by current spec. A task on a dead node may have an outdated one.</summary>
     private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
 
     /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
@@ -52,13 +52,13 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
         var ranked = usable.OrderBy(node => !node.IsSchedulable).ThenBy(node => planned?.Invoke(node.Id))
             .ThenBy(node => !succeededOn.Contains(node.Id)) // prefer nodes where a backup or restore has succeeded
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxCandidates).ToList();
-        // Nodes that cannot run the volume's tasks are returned only if none can. The filter is lazy.
+        // Skip nodes that cannot run the volume's tasks, unless no node can. The costly check is evaluated lazily.
         return ranked.Exists(CanRunTasks) ? ranked.Where(CanRunTasks) : ranked;
 
         bool CanRunTasks(Node node) => SchedulingProblemOn(node) is null;
     }
 
-    /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
+    /// <returns>why the volume's tasks cannot move to the node now; null if they can, or are already there</returns>
     public string? SchedulingProblemOn(Node node) =>
         BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] && copy.NodeId != node.Id
             ? (_simulatedMove ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).TargetProblem(node)
@@ -84,7 +84,7 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             : null;
     }
 
-    /// <summary>Other replicas fill the node, so the volume's own replica could not start on a copy there.</summary>
+    /// <summary>Whether other replicas use up --replicas-max-per-node, so the volume's replica cannot start.</summary>
     private bool IsAtReplicaLimit(Service service, Node node)
     {
         var limit = service.Spec.Template.Placement?.MaxReplicasPerNode ?? 0;

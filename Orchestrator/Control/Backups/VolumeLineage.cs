@@ -3,11 +3,14 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Keeps backups of an accidentally replaced volume, such as an empty one, from superseding its good backups. A lineage
-/// is the ID of a volume's data: it changes on replacement, and is a tag on each snapshot. Snapshots of a new lineage
-/// count as "replaced" until a user accepts it, with <c>--accept</c> or by restoring one. Snapshots before version 0.4
-/// lack the tag, so theirs is inferred from past backup runs and from the volume's record (its copy). Pure.
+/// Keeps backups of an accidentally replaced volume, such as an empty one, from superseding its good backups. Pure.
 /// </summary>
+/// <remarks>
+/// A lineage is the ID of a volume's data. It changes when the volume is replaced, and each snapshot has it as a tag.
+/// Snapshots of a new lineage are marked as replaced until a user accepts it, with <c>--accept</c> or by restoring one.
+/// Snapshots from before version 0.4 are untagged. Their status is inferred from past backup runs and from the copy,
+/// which is the record of the volume on its node.
+/// </remarks>
 public sealed class VolumeLineage
 {
     private readonly BackupOwners _owners;
@@ -32,7 +35,7 @@ public sealed class VolumeLineage
         ];
         _replaced =
         [
-            .. snapshots.Where(s => SnapshotNames.ReplacedLineageOf(s) is not null).Concat(UntaggedReplaced())
+            .. snapshots.Where(s => SnapshotNames.ReplacedLineageOf(s) is not null).Concat(InferUntaggedReplaced())
                 .Select(s => s.Id),
         ];
         MarkEmptied();
@@ -41,20 +44,20 @@ public sealed class VolumeLineage
     /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
     private void MarkEmptied()
     {
-        var (hadFiles, hasRelated) = (false, _snapshots.Any(IsOwnOrAncestors));
+        var (hadFiles, hasOwnSnapshots) = (false, _snapshots.Any(IsFromOwnCluster));
         // An acceptance by an unrelated cluster, such as a restore rehearsal, does not apply to this cluster's data.
         foreach (var snapshot in _snapshots.Where(s => !IsReplaced(s)))
         {
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
-            else if (SnapshotNames.IsAccepted(snapshot) && (IsOwnOrAncestors(snapshot) || !hasRelated))
+            else if (SnapshotNames.IsAccepted(snapshot) && (IsFromOwnCluster(snapshot) || !hasOwnSnapshots))
                 hadFiles = false;
             else if (hadFiles)
                 _emptied.Add(snapshot.Id);
         }
     }
 
-    /// <summary>The newest, preferring this cluster's snapshots to those of the clusters before a restore.</summary>
+    /// <summary>The newest accepted snapshot. This cluster's take precedence over those of its ancestors.</summary>
     private ResticSnapshot? LastAccepted =>
         _snapshots.Where(s => !IsReplaced(s)).OrderBy(_owners.RankOf).LastOrDefault();
 
@@ -63,7 +66,7 @@ public sealed class VolumeLineage
     /// <summary>The volume kept its lineage but lost all its files, and no backup has accepted that.</summary>
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
-    /// <summary>A restore adopts a replaced snapshot's lineage, unless it was saved only to undo a restore.</summary>
+    /// <summary>Restoring a replaced snapshot accepts its lineage, unless it is a safety snapshot for undo.</summary>
     public string LineageAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageOf(
         IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
@@ -81,22 +84,23 @@ public sealed class VolumeLineage
             ?? copy.Lineage;
     }
 
-    /// <summary>Taken by this cluster, or by one that it was restored from.</summary>
-    private bool IsOwnOrAncestors(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
+    /// <summary>Whether this cluster took it, or an ancestor: a cluster that this one was restored from.</summary>
+    private bool IsFromOwnCluster(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
-    /// <summary>Whether the volume still has the data of this snapshot, judged by the last run, else by age.</summary>
+    /// <summary>Whether the volume was not replaced since the snapshot. The lineage of the last successful run decides.
+    /// Without such a run, the copy must not be newer than the snapshot.</summary>
     private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
     {
-        if (!IsOwnOrAncestors(untagged)
+        if (!IsFromOwnCluster(untagged)
             || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
             return false;
         return _succeededRuns is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
     }
 
-    private IEnumerable<ResticSnapshot> UntaggedReplaced()
+    private IEnumerable<ResticSnapshot> InferUntaggedReplaced()
     {
-        var warned = Untagged.Where(WasReportedAsReplaced).ToList();
-        return warned.Concat(warned.Count > 0 ? TakenOfReplacement() : []).Concat(TakenAfterLastAccepted());
+        var reported = Untagged.Where(WasReportedAsReplaced).ToList();
+        return reported.Concat(reported.Count > 0 ? UntaggedOfReplacement() : []).Concat(UntaggedAfterAccepted());
     }
 
     private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasLineage(s));
@@ -104,19 +108,21 @@ public sealed class VolumeLineage
     private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
         !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && ReleasedTexts.FoundReplacedVolume(run));
 
-    /// <summary>Old runs are pruned, so if the volume is still the replacement, all its snapshots count.</summary>
-    private IEnumerable<ResticSnapshot> TakenOfReplacement() =>
+    /// <summary>If the volume still holds the replacement data, every untagged snapshot since its creation is marked.
+    /// The runs that reported those snapshots may have been pruned.</summary>
+    private IEnumerable<ResticSnapshot> UntaggedOfReplacement() =>
         _copy is { Origin: "" } copy && _succeededRuns[^1].Lineage != copy.Lineage
-            ? Untagged.Where(s => IsOwnOrAncestors(s) && s.Time > copy.Meta.CreatedAt)
+            ? Untagged.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
-    /// <summary>A later backup's tag, or a restored volume, names the last accepted snapshot before it.</summary>
-    private IEnumerable<ResticSnapshot> TakenAfterLastAccepted() => _snapshots
+    /// <summary>A snapshot's "replaces" tag, or a restored volume's lineage, identifies an accepted snapshot. The
+    /// untagged snapshots between that one and the tagged snapshot or the restore are marked as replaced.</summary>
+    private IEnumerable<ResticSnapshot> UntaggedAfterAccepted() => _snapshots
         .DistinctBy(SnapshotNames.ReplacedLineageOf)
         .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedLineageOf(later), later.Time))
         .Concat(_copy is null ? [] : UntaggedBetween(_copy.Lineage, _copy.Meta.CreatedAt));
 
-    /// <param name="lineage">identifies the first snapshot: each untagged one has a lineage of its own</param>
+    /// <param name="lineage">identifies the snapshot to start after: each untagged one has a unique lineage</param>
     private IEnumerable<ResticSnapshot> UntaggedBetween(string? lineage, DateTimeOffset end) =>
         Untagged.SkipWhile(s => SnapshotNames.LineageOf(s) != lineage).Skip(1).Where(s => s.Time < end);
 }

@@ -7,13 +7,13 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Chooses how long a task of a new version must stay ready during an update before it counts as running
-/// (<see cref="Assignment.MinReady"/>, the manual's "trial"), like Kubernetes' minReadySeconds.</summary>
+/// (<see cref="Assignment.MinReady"/>), like Kubernetes' minReadySeconds.</summary>
 public static class MinReadyPeriods
 {
-    /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
+    /// <summary>Caches the revisions that serve traffic, so that a pass over a service's tasks is linear.</summary>
     private static readonly ConditionalWeakTable<SortedMap<ServiceTask>, HashSet<ulong>> ServingRevisions = [];
 
-    /// <summary>Not in a rollback, which must also restore tasks that never listened.</summary>
+    /// <summary>False in a rollback, which must also be able to restore tasks that never listen on a port.</summary>
     public static bool AppliesTo(Service service, ulong revision) =>
         service.UpdateStatus is { State: UpdateState.Updating } && revision == service.TemplateRevision
         && AppliesTo(service.Spec);
@@ -22,7 +22,8 @@ public static class MinReadyPeriods
     public static bool AppliesTo(ServiceSpec spec) =>
         spec is { HasAutomaticOrder: true, Update: null or { Order: null } } && GatewayOptions.Domains.IsSet(spec);
 
-    /// <returns>null if no period applies; zero if the version serves, or waiting could prolong an outage</returns>
+    /// <returns>null if no period applies; zero if the task's revision already serves traffic, or if waiting could
+    /// prolong an outage</returns>
     public static TimeSpan? Of(StateSnapshot state, ServiceTask task)
     {
         if (state.Service(task.ServiceId) is not { } service || !AppliesTo(service, task.Revision))
@@ -33,7 +34,7 @@ public static class MinReadyPeriods
                 .Where(t => t.Desired <= TaskState.Complete && t.Status is { IsServing: true, AwaitsMinReady: false })
                 .Select(t => t.Revision),
         ]);
-        var prolongsOutage = serving.Count == 0 || task.StartsAfter is not null; // StartsAfter: the old one stops first
+        var prolongsOutage = serving.Count == 0 || task.StartsAfter is not null; // the old task stops first
         return prolongsOutage || serving.Contains(task.Revision) ? TimeSpan.Zero : LengthOf(service);
     }
 
@@ -46,7 +47,7 @@ public static class MinReadyPeriods
     private static TimeSpan LengthOf(Service service)
     {
         var monitor = service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor;
-        // The period counts against the deadline, most of which must remain for the start.
+        // The period counts against the update deadline, and must leave most of that time for the task to start.
         TimeSpan[] limits = [Defaults.UpdateMonitor, monitor, ServiceOptions.UpdateDeadline.Of(service.Spec) / 4];
         return limits.Min();
     }

@@ -14,7 +14,6 @@ public sealed class AddressSpace
     private readonly HashSet<UInt128> _excluded;
 
     /// <param name="range">the assignable part of the subnet, possibly all of it</param>
-    /// <param name="excluded">the gateway and reserved addresses</param>
     /// <param name="extra">subnets that follow in the ring</param>
     public AddressSpace(
         AddressBlock subnet, AddressBlock range, IEnumerable<UInt128> excluded, IEnumerable<AddressBlock> extra)
@@ -37,7 +36,6 @@ public sealed class AddressSpace
     /// <summary>The network's IPv4 addresses.</summary>
     public static AddressSpace Of(SwarmNetwork network) => Of(network, network.Subnet, network.Gateway);
 
-    /// <summary>Null for a network without IPv6.</summary>
     public static AddressSpace? OfIpv6(SwarmNetwork network) =>
         network.Subnet6.Length == 0 ? null : Of(network, network.Subnet6, network.Gateway6);
 

@@ -37,7 +37,8 @@ public static class NetworkPolicies
         Of(state, callee) is not { RestrictsCallers: true, OpenPorts.IsEmpty: true } policy
         || policy.AllowFrom.Any(allowed => allowed.Service == caller.Id);
 
-    /// <summary>The services that an allow-list item names, even removed ones: stopping tasks need access.</summary>
+    /// <summary>The services that an allow-list item names.</summary>
+    /// <remarks>Includes removed services, because their tasks still need access while they stop.</remarks>
     public static ImmutableArray<ServiceRevision> Resolve(StateSnapshot state, ServiceSpec callee, CallerName name)
     {
         if (name.IsNone || name.IsAnyone)
@@ -50,7 +51,7 @@ public static class NetworkPolicies
             : RevisionsNamed(state.Unscoped, ns, name.Service);
     }
 
-    /// <summary>The services whose policy may differ between two states although they did not change.</summary>
+    /// <summary>The services whose policy may have changed because another service, a possible caller, has.</summary>
     public static IEnumerable<string> AffectedCallees(StateSnapshot before, StateSnapshot after) =>
         FeatureIndex.WithAllowList(after).Any() && CallersDiffer(before, after)
             ? FeatureIndex.WithAllowList(after).Select(service => service.Key)

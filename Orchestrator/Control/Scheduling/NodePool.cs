@@ -1,9 +1,9 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// A scheduler cache of the eligible nodes, best first, for all groups (batches of identical pending tasks) with the
-/// same <see cref="PoolKey"/>. Between runs it replays the table's change log (Journal) instead of being rebuilt.
-/// A new pool would give the same results.
+/// A scheduler cache of the eligible nodes, best first. All groups (batches of identical pending tasks) with the same
+/// <see cref="PoolKey"/> share one pool. Between scheduling runs, it replays the candidate table's journal of changed
+/// nodes, which gives the same result as rebuilding it.
 /// </summary>
 /// <remarks>
 /// Most groups have one task, so ranking thousands of nodes per group would dominate the cost. Only the few nodes that
@@ -64,7 +64,7 @@ internal sealed class NodePool
             yield return branch = branch.Child(_request.SpreadValueOf(candidate.Node, level));
     }
 
-    /// <summary>Applies the table's journal of changed nodes and, if the pool ranks by them, measured loads.</summary>
+    /// <summary>Applies the node changes since the last call, and load changes if the pool ranks by load.</summary>
     public void CatchUp(GroupNodes group)
     {
         var ranksByLoad = _request.Demand is not null;
@@ -97,7 +97,7 @@ internal sealed class NodePool
         _parked.Clear();
     }
 
-    /// <summary>Loads only reorder heaps. A new epoch means that the list of changed loads was cleared.</summary>
+    /// <summary>Reranks the nodes whose load has changed. After a new epoch, any load may have changed.</summary>
     private void ApplyLoadChanges()
     {
         var loads = _table.Loads;
@@ -116,7 +116,7 @@ internal sealed class NodePool
             _leaves[node]!.Nodes.Update(node, NodeRank.Of(_request, _table[node]));
     }
 
-    /// <summary>For a pool that was not used while the journal grew longer than the table.</summary>
+    /// <summary>Updates each node once, which is cheaper than replaying more journal entries than nodes.</summary>
     private void UpdateAllHeapEntries(GroupNodes group)
     {
         for (; _journalPosition < _table.Journal.Count; _journalPosition++)

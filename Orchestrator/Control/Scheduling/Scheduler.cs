@@ -23,7 +23,7 @@ public sealed record Refused(ServiceTask Task, string Reason)
     public Nomination? Nomination { get; init; }
 }
 
-/// <summary>A service's tasks are adjacent. Pending tasks that were not retried are omitted.</summary>
+/// <summary>Each list is grouped by service. Pending tasks that were not retried are omitted.</summary>
 public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, ImmutableArray<Refused> Refused)
 {
     /// <summary>Each preemption is for one of the refused tasks.</summary>
@@ -168,7 +168,7 @@ public sealed class Scheduler
         };
     }
 
-    /// <summary>Sorts only the binpack groups, largest first per priority, so that small ones fill the gaps.</summary>
+    /// <summary>Reorders binpack groups by priority and then largest first, so that small ones fill the gaps.</summary>
     private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable table)
     {
         int[] positions = [.. Enumerable.Range(0, groups.Count)
@@ -216,7 +216,7 @@ internal readonly record struct TaskGroup(SchedulingRequest Request, long Pendin
     /// <summary>The service has no other tasks, so there are no placements or failures to look up.</summary>
     public bool IsWholeService { get; init; }
 
-    /// <summary>In a slice: how many tasks of the same group come before <see cref="From"/>.</summary>
+    /// <summary>For a result of <see cref="Slice"/>: the number of the group's tasks that precede the slice.</summary>
     public int SliceOffset { get; init; }
 
     public (ServiceId Service, ulong Revision) Key => (Request.Service, Request.Revision);

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public sealed class FallbackTasks
 {
-    /// <summary>Slots that run an old and a new task, but no longer count against the update's parallelism.</summary>
+    /// <summary>Slots with both an old and a new task that do not count against the update's parallelism.</summary>
     private readonly HashSet<TaskSlot> _extraSlots;
 
     private FallbackTasks(HashSet<TaskSlot> extraSlots) => _extraSlots = extraSlots;
@@ -30,7 +30,7 @@ public sealed class FallbackTasks
         ]);
     }
 
-    /// <summary>The serving tasks that the proxies use only if no other task can be reached.</summary>
+    /// <summary>The old tasks whose slot has a serving new task. Proxies use them only as a last resort.</summary>
     public static HashSet<TaskId> Fallbacks(StateSnapshot state, Service service)
     {
         if (!MinReadyPeriods.UsesFallbacks(state, service))
@@ -40,7 +40,7 @@ public sealed class FallbackTasks
         return [.. servingByIsNew[false].Where(task => replaced.Contains(task.SlotKey)).Select(task => task.Id)];
     }
 
-    /// <summary>The tasks that get requests only through the proxies, which can retry them on a fallback.</summary>
+    /// <summary>The new tasks that get requests only through the proxies, which can retry on a fallback.</summary>
     public static HashSet<TaskId> AwaitingMinReady(StateSnapshot state, Service service)
     {
         if (service.UpdateStatus is not { State: UpdateState.Updating or UpdateState.Paused })
@@ -49,7 +49,8 @@ public sealed class FallbackTasks
         return IsAwaitingMinReady(servingByIsNew) ? [.. servingByIsNew[true].Select(task => task.Id)] : [];
     }
 
-    /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
+    /// <summary>Whether the update may start another slot while this one runs both its old and its new task.</summary>
+    /// <remarks>True for at most <c>parallelism</c> slots, which limits the extra tasks to twice that number.</remarks>
     public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
 
     /// <summary>Old tasks still serve, and no new task has completed its min-ready period.</summary>

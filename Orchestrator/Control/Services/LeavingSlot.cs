@@ -8,41 +8,40 @@ namespace Orchestrator.Control.Services;
 /// <remarks>A successor is prepared once it has reached Docker's task state Ready, and only has to start.</remarks>
 internal enum SlotPhase
 {
-    /// <summary>Another step handles the task: it has ended, or is a global service's task on a drained node.</summary>
+    /// <summary>The task is handled elsewhere: it has ended, or is a global service's task on a drained node.</summary>
     Elsewhere,
 
-    /// <summary>The task must leave its node, and no other can run it. It stops without awaiting a successor.</summary>
+    /// <summary>The task must leave its node, but no other node can run it. It stops without a successor.</summary>
     Stranded,
 
-    /// <summary>The task is a database's primary, which goes last, and a standby has yet to be replaced.</summary>
+    /// <summary>The task is a database's primary. It is replaced only after all standbys have been.</summary>
     AwaitsStandbys,
 
     /// <summary>The successor can be placed only after the old task has freed its ports or reservations.</summary>
     BlocksSuccessor,
 
-    /// <summary>A successor exists. The old task stops once that one runs or, with stop-first, is prepared.</summary>
+    /// <summary>The old task stops once its successor runs or, with the stop-first order, is prepared.</summary>
     HandsOver,
 
-    /// <summary>A backup, restore or move has stopped it. A successor would stay unplaced and time out.</summary>
+    /// <summary>A volume backup, restore or move has stopped the task. A successor would time out unplaced.</summary>
     Suspended,
 
     /// <summary>The task is outdated and does not run, so it is replaced at once, whatever the parallelism.</summary>
     Idle,
 
-    /// <summary>The task needs a successor, and runs without being ready.</summary>
+    /// <summary>The task needs a successor, and is running but not ready for traffic.</summary>
     NeedsRepair,
 
-    /// <summary>The task needs a successor.</summary>
     NeedsSuccessor,
 }
 
 /// <summary>A task that a <see cref="RollingUpdate"/> must replace, and its successor if one exists.</summary>
-/// <param name="Key">pairs task and successor: their <c>SlotKey</c>, except for a canary beside an old task</param>
+/// <param name="Key">matches the task with its successor; see <see cref="UpdateProgress.SlotOf"/></param>
 internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Successor)
 {
     public SlotPhase Phase { get; private init; }
 
-    /// <summary>Finds the leaving tasks and the phase of each. Does not change the plan.</summary>
+    /// <summary>Finds the tasks that must be replaced, and the phase of each. Does not change the plan.</summary>
     /// <returns>in replacement order: serving tasks come last</returns>
     public static LeavingSlot[] Classify(TaskPlan plan, UpdateProgress progress)
     {
@@ -66,7 +65,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             slots, slot => slot with { Phase = slot.FindPhase(plan, primaryLast, blocking, hasCanaryLimit) });
     }
 
-    /// <summary>A drain, a stranded task and a waiting primary forbid a handover, even if a successor exists.</summary>
+    /// <summary>The checks before the handover take precedence over it, even if a successor exists.</summary>
     private SlotPhase FindPhase(
         TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
@@ -74,7 +73,8 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             return SlotPhase.Elsewhere;
         if (IsStranded(plan))
             return SlotPhase.Stranded;
-        // A task may become the primary while its successor is prepared. A successor that may start is never withdrawn.
+        // The old task may have become the primary after its successor was created. It then waits for the standbys,
+        // unless the successor already has permission to start, which cannot be revoked.
         var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { MayStart: true };
         if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
             return SlotPhase.AwaitsStandbys;
@@ -88,7 +88,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         if (Old.Suspension is not null) // first, because a suspended task may look idle or unready
             return SlotPhase.Suspended;
         if (Old.Status.State != TaskState.Running && Cause == StopCause.Update && !hasCanaryLimit)
-            return SlotPhase.Idle; // not with canaries, whose limit this phase would bypass
+            return SlotPhase.Idle; // replacing it at once would bypass a canary limit
         if (Old.Status.State.IsTerminal())
             return SlotPhase.Elsewhere;
         return Old.Status is { State: TaskState.Running, IsServing: false }
@@ -96,14 +96,16 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             : SlotPhase.NeedsSuccessor;
     }
 
-    /// <summary>Its data is on a drained node. Unlike an update, a drain respects a disruption budget of 0.</summary>
+    /// <summary>Whether the task's node is being drained, and the task's data pins it to that node.</summary>
+    /// <remarks>Such a drain respects a disruption budget of 0, which an update does not.</remarks>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
         && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
 
     private bool IsStranded(TaskPlan plan) =>
         IsDrainedWithData(plan) || (Cause == StopCause.Constraints && !UnfitTasks.HasOtherNode(plan.State, Old));
 
-    /// <summary>An update also waits until the new standbys are ready, so that one of them can take over.</summary>
+    /// <summary>Makes the primary wait until the standbys are replaced. In an update, it also waits until the new
+    /// standbys are ready, so that one of them can take over.</summary>
     private static PrimaryLast CreatePrimaryLast(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         var pending = slots.Where(slot => !slot.Old.Status.State.IsTerminal() && !HasFailedSuccessor(slot))

@@ -8,11 +8,12 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>
 /// Stops removed services in reverse dependency order, like <c>docker compose down</c>, whatever the order of the
-/// requests. A service is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
+/// requests. The service record is deleted at once. While dependent services still run, its tasks keep running too,
+/// and a <see cref="DeferredStop"/> on its last revision records that. Pure.
 /// </summary>
 public static class RemovalOrder
 {
-    /// <summary>Clients remove a stack's services one by one, so a dependent that still exists may be next.</summary>
+    /// <summary>How long to wait for a dependent's removal, as clients remove a stack's services one by one.</summary>
     internal static readonly TimeSpan RequestWindow = TimeSpan.FromSeconds(5);
 
     /// <summary>Added to a task's grace period. A task that takes longer to stop is hung.</summary>
@@ -40,14 +41,14 @@ public static class RemovalOrder
         last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < MaxWait && !IsReplaced(state, last)
         && Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, stop.RemovedAt, now));
 
-    /// <summary>The IDs of removed services whose stop is deferred. Equal counts mean that none was removed.</summary>
+    /// <summary>The IDs of removed services whose stop is deferred.</summary>
     public static IEnumerable<string> Waiting(StateSnapshot state) => state.ByService.Count == state.Services.Count
-        ? []
+        ? [] // every service that has revisions still exists
         : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id)
             && state.RevisionsOf(new(id)).LastOrDefault()?.DeferredStop is not null);
 
-    /// <summary>A removed service as its dependents still reach it: without published ports and domains.</summary>
-    /// <returns>null unless it has tasks that wait for dependents</returns>
+    /// <summary>Rebuilds a removed service, without published ports and domains, for its dependents to reach.</summary>
+    /// <returns>null unless it has tasks that keep running for its dependents</returns>
     public static Service? StillServing(StateSnapshot state, ServiceId id)
     {
         if (state.RevisionsOf(id).LastOrDefault() is not { DeferredStop: { } stop } last || IsReplaced(state, last)
@@ -71,14 +72,14 @@ public static class RemovalOrder
     private static bool IsReplaced(StateSnapshot state, ServiceRevision last) =>
         state.In(last.Spec.Namespace).ServiceNamed(last.Spec.Name) is not null;
 
-    /// <summary>Waits briefly for a dependent's removal, and after that until its tasks have stopped.</summary>
+    /// <summary>Whether the removed service must wait for this dependent to be removed or to stop its tasks.</summary>
     private static bool WaitsFor(
         StateSnapshot state, ServiceRevision last, ServiceRevision dependent, DateTimeOffset since, DateTimeOffset now)
     {
         if (state.Service(dependent.ServiceId) is not null)
             return StackOf(last) is { } stack && StackOf(dependent) == stack
                 && (now - since).Duration() < RequestWindow;
-        // A dependent that is itself waiting counts even without tasks, like a finished database migration.
+        // Keep the order along a chain: a deferred dependent counts even without tasks, such as a finished migration.
         if (dependent.DeferredStop is not null)
             return true;
         var grace = state.StopGraceOf(dependent.ServiceId) ?? Defaults.StopGracePeriod;

@@ -3,12 +3,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Creates the records of volumes that were in use before the cluster tracked volumes. A copy is a named volume on one
-/// node. If it is bound, all tasks use it, as with a local PersistentVolume; a stale one is kept but unused. Pure.
+/// Creates records for the volumes that were in use before the cluster tracked volumes. Each record describes a copy:
+/// the data of a named volume on one node. A bound copy pins all tasks that mount the name to its node, like a local
+/// PersistentVolume. A stale copy is kept, but no task uses it. Pure.
 /// </summary>
 public static class VolumeAdoption
 {
-    /// <summary>Each slot keeps the volume on the node where it ran last. Those on earlier nodes are stale.</summary>
+    /// <summary>Each replica keeps the copy on the node where it last ran. Copies on earlier nodes are stale.</summary>
     public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
     {
         var draft = new VolumeDraft(state, now);
@@ -16,7 +17,7 @@ public static class VolumeAdoption
             from task in state.Tasks.Values
             where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
             from mount in VolumeMounts.Of(state, task)
-            // Tasks that should still run come first, then the newest, because the first task of a slot decides.
+            // A slot's first task selects its node, so prefer tasks that should still run, and then the newest.
             orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)

@@ -9,6 +9,5 @@ public interface IAuthenticator
     /// <returns><see cref="Caller.Anonymous"/> without a valid credential</returns>
     ValueTask<Caller> AuthenticateAsync(HttpContext http);
 
-    /// <summary>Responds to a request that authorization has denied.</summary>
     Task DenyAsync(HttpContext http, Caller caller);
 }

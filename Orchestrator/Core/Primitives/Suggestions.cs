@@ -5,7 +5,6 @@ public static class Suggestions
 {
     private const int MaxSuggestions = 3;
 
-    /// <summary>Null when no name is close enough.</summary>
     public static string? DidYouMean(string typed, IEnumerable<string> known)
     {
         var near = Nearest(typed, known);

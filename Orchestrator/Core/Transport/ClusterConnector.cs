@@ -45,7 +45,6 @@ public sealed class ClusterConnector
 
     /// <summary>A handler for HTTP/2 to <c>https://ip:port</c>; the caller disposes it.</summary>
     /// <remarks>Failures are wrapped; unwrap them with <see cref="PeerException.FindIn"/>.</remarks>
-    /// <param name="connectTimeout">null = <see cref="ConnectTimeout"/></param>
     public SocketsHttpHandler CreateHandler(TimeSpan? connectTimeout = null) => new()
     {
         UseProxy = false,

@@ -144,7 +144,6 @@ internal sealed partial class LeaveSteps(HostContext context, ILogger logger)
     }
 
     /// <summary>For a node that was removed from the cluster. Never forces, because no user has requested it.</summary>
-    /// <returns>false if the tasks could not be stopped</returns>
     public async Task<bool> TryStopTasksAsync(RunningNode removed, CancellationToken ct)
     {
         try

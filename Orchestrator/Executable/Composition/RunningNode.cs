@@ -160,12 +160,10 @@ internal sealed class RunningNode : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc cref="Agent.ReadUsageAsync"/>
     public Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) => Agent.ReadUsageAsync(ct);
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
 
-    /// <inheritdoc cref="NodeNetwork.DiagnoseAsync"/>
     public Task<NetworkFacts?> DiagnoseNetworksAsync(CancellationToken ct) => _network.DiagnoseAsync(ct);
 
     /// <summary>Permanently stops this node's tasks before it leaves.</summary>

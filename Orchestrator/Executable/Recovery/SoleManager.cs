@@ -22,10 +22,10 @@ internal static class SoleManager
             .Select(node => node with { Spec = node.Spec with { Role = NodeRole.Worker }, ManagerAddress = "" })
             .Append(manager);
         var isRestore = state.Node(manager.Id) is null; // from a backup, as opposed to --force-new-cluster
-        // A node may have volumes that the backup lacks, so tasks with volumes wait until it has reported them.
+        // A node may have volumes that the backup lacks. Tasks with volumes wait until each node reports its volumes.
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
-        // A volume that was incomplete in the backup may have the current data now, so its lock (hold) is removed.
+        // A volume that was still being filled at backup time may have the current data now, so its lock is removed.
         var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [
@@ -37,7 +37,7 @@ internal static class SoleManager
     public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>
         state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);
 
-    /// <summary>The nodes to mark as unreported: as many as fit in the log entry, those with volumes first.</summary>
+    /// <summary>Selects as many nodes as fit in the log entry, starting with those that have volumes.</summary>
     private static IEnumerable<Node> NodesToMarkUnreported(StateSnapshot state)
     {
         var bytes = 0;

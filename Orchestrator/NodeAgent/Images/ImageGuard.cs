@@ -4,7 +4,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Images;
 
-/// <summary>Keeps Docker's prune from removing needed <c>swarmnet image push</c> images; detects removals.</summary>
+/// <summary>Protects images from <c>swarmnet image push</c> against <c>docker image prune</c> while services need
+/// them. Also detects when such an image was removed from the engine.</summary>
 /// <param name="readUse">queries the leader for the images that services use; null if no leader responds</param>
 internal sealed partial class ImageGuard(
     AgentContext agent, NodeStorage storage, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
@@ -27,17 +28,17 @@ internal sealed partial class ImageGuard(
     {
         if (storage.Images is not { } images)
             return;
-        var mayHoldProtection = false; // protection may remain after the last pushed image goes, and must be released
+        var mayHaveProtectedImages = false; // then a check must release them, even if no pushed image is left
         while (true)
         {
-            if (images.Pushed.IsEmpty && !mayHoldProtection)
+            if (images.Pushed.IsEmpty && !mayHaveProtectedImages)
             {
                 await _changed.WaitAsync(ct);
                 continue;
             }
             await _changed.WaitAsync(Interval.Delay(Interlocked.Increment(ref _checksSinceChange), 0), ct);
             var hasSucceeded = await TryProtectAsync(images, ct);
-            mayHoldProtection = !hasSucceeded || !images.Pushed.IsEmpty;
+            mayHaveProtectedImages = !hasSucceeded || !images.Pushed.IsEmpty;
         }
     }
 

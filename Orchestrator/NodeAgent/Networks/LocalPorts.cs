@@ -17,7 +17,6 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     public static bool MayServe(TaskRecord task) =>
         task.Status.State == TaskState.Running && HasOverlayAddress(task.Assignment);
 
-    /// <summary>Adds the published ports to a running container's observation.</summary>
     public static ContainerObservation AddTo(ContainerObservation container, TaskRecord task) =>
         container.State == ContainerState.Running && HasOverlayAddress(task.Assignment)
             ? container with { Ports = AssignedPorts(task) }

@@ -36,9 +36,9 @@ internal sealed record NetworkIntent(
 }
 
 /// <summary>
-/// Reconciles the kernel's network configuration with the desired state. The "router" is the network namespace for
-/// overlay traffic, its "link" the VXLAN device to other nodes, and the "helper" the process that serves DNS and the
-/// network driver. Calls must be serialized, except for <see cref="MaintainAsync"/>, which may be slow.
+/// Reconciles the kernel's network configuration with the desired state. The router is the network namespace for
+/// overlay traffic, and a VXLAN device connects it to other nodes. The helper process serves DNS and the network
+/// driver. Calls must be serialized, except for <see cref="MaintainAsync"/>, which may be slow.
 /// </summary>
 internal sealed partial class NetworkReconciler : IDisposable
 {
@@ -79,18 +79,18 @@ internal sealed partial class NetworkReconciler : IDisposable
     private NetworkView? _conntrackView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
-    /// <summary>Incremented if the router or link is recreated, a network gains a subnet, or policies change.</summary>
+    /// <summary>Incremented if the router or VXLAN device is recreated, a subnet is added or policies change.</summary>
     private volatile int _generation = 1;
 
-    /// <summary>Like observedGeneration: its value when the last complete <see cref="MaintainAsync"/> began.</summary>
-    private volatile int _maintainedGeneration;
+    /// <summary>The generation at which the last completed <see cref="MaintainAsync"/> began.</summary>
+    private volatile int _observedGeneration;
 
     /// <summary>The inputs of the last repair of the router's nftables sets.</summary>
     private (NetworkIntent? Desired, string Links, string Resolvers) _repairedSets;
     private string _hostRules = ""; // the host's nftables rules, as last written
     private string _hostListing = ""; // as nft listed them then, to detect external changes; empty if unknown
     private string _dnsTable = "";
-    private VxlanSpec? _link;
+    private VxlanSpec? _vxlan;
 
     private NetworkReconciler(
         NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
@@ -131,13 +131,13 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet; // of the underlay
 
     /// <summary>The MTU of tasks.</summary>
-    internal int Mtu => _link?.Mtu ?? VxlanSpec.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
+    internal int Mtu => _vxlan?.Mtu ?? VxlanSpec.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
 
     /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
     internal ImmutableArray<string> TakenPorts { get; private set; } = [];
 
     /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
-    internal bool IsMaintained => _maintainedGeneration == _generation;
+    internal bool IsMaintained => _observedGeneration == _generation;
 
     /// <summary>If true, call <see cref="ApplyAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
     internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
@@ -151,7 +151,6 @@ internal sealed partial class NetworkReconciler : IDisposable
         return reconciler;
     }
 
-    /// <summary>Applies all routes and rules.</summary>
     /// <param name="fullCheck">also detect and repair external changes</param>
     /// <param name="onRouted">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
@@ -159,7 +158,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         try
         {
-            var repair = fullCheck && IsRepairDue(); // a repair starts many programs, so a full check may skip it
+            var repair = fullCheck && IsRepairDue(); // a repair starts many processes, so it runs only when due
             if (_routerState is null || repair || !SamePeers(_applied?.View, intent.View))
                 await EnsureRouterAsync(intent.View, ct);
             // Allow-lists come first, so that every caller that has a route is already listed.
@@ -168,7 +167,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             await RouteAsync(intent, fullCheck, onRouted, ct);
             await PublishAsync(intent, fullCheck, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
-            await _uplink.ReleaseAsync(ct); // only now do the host's rules name the router's new addresses
+            await _uplink.ReleaseAsync(ct); // remove old addresses only after the host's rules use the new ones
             if (repair)
                 _repairs.Complete(DrainNotifications());
             await Policies.ShapeAsync(intent.View, Mtu, ct);
@@ -187,7 +186,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
     }
 
-    /// <summary>Work that no connection waits for: keeps driver and DNS running, repairs external changes.</summary>
+    /// <summary>Keeps the helper running and repairs external changes. No connection waits for this work.</summary>
     /// <param name="fullCheck">check everything, not only that the helper is running</param>
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
     /// <exception cref="NetworkException">maintenance failed</exception>
@@ -211,7 +210,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _programs.RunAsync(_router.Netns, Nft, resolvers, ct);
             _repairedSets = inputs;
         }
-        _maintainedGeneration = generation;
+        _observedGeneration = generation;
         return view;
     }
 
@@ -223,7 +222,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         if (!await _router.IsFreeAsync(ct))
             return;
-        (_routerState, _applied, _hostListing, _link) = (null, null, "", null);
+        (_routerState, _applied, _hostListing, _vxlan) = (null, null, "", null);
         _portGuard.Reserve([], refresh: false);
         if (Directory.Exists(_settings.Directory))
             await _helper.StopAsync();
@@ -250,7 +249,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private bool IsRepairDue()
     {
-        // HostForwarding waits for the engine during the boot, and nothing announces the end of that time.
+        // During boot, HostForwarding waits for the engine. No event signals the end of that wait, so keep repairing.
         var isBooting =
             Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
         return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsConverged();
@@ -273,34 +272,34 @@ internal sealed partial class NetworkReconciler : IDisposable
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null; // null behind NAT
         var link = new VxlanSpec(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
-        // VXLAN and WireGuard may swap ports, so an outdated link is removed before the tunnel is configured.
+        // VXLAN and WireGuard may swap ports, so an outdated VXLAN device is removed before the tunnel is configured.
         var observed = await _router.ObserveAsync(ct);
-        var keepsLink = link.CanReuse(observed.VxlanAlias);
-        if (observed.VxlanAlias is not null && !keepsLink)
+        var keepsVxlan = link.CanReuse(observed.VxlanAlias);
+        if (observed.VxlanAlias is not null && !keepsVxlan)
         {
             await TryRemoveAsync(Nft, RouterRules.DropWithoutLink, ct);
             await _router.DeleteVxlanAsync(ct);
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
         await EnsureUplinkAsync(observed, devices, ct);
-        if (!keepsLink)
+        if (!keepsVxlan)
             await _router.CreateVxlanAsync(link, ct);
         else if (observed.VxlanAlias != $"{link}")
             await _router.SetVxlanMtuAsync(link, ct);
-        if (!observed.Exists || !keepsLink)
+        if (!observed.Exists || !keepsVxlan)
             (_routerState, _generation) = (null, _generation + 1); // all routes and rules must be applied again
         if (!observed.Exists)
             LogRouterCreated(_logger, _router.Netns);
         else if (!observed.IsUp || string.IsNullOrEmpty(observed.VxlanAlias))
             LogRouterRepaired(_logger);
-        (_link, DeviceMtu) = (link, mtu);
+        (_vxlan, DeviceMtu) = (link, mtu);
     }
 
     /// <summary>Sets up the router and its uplink: the veth pair to the host, whose end there is sn0.</summary>
     private async Task EnsureUplinkAsync(
         RouterObservation observed, ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
-        if (observed.IsUp && _link is not null)
+        if (observed.IsUp && _vxlan is not null)
             await _router.RepairHostAsync(ct);
         else
             await _router.EnsureAsync(observed.Exists, ct);
@@ -308,7 +307,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
     }
 
-    /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
+    /// <summary>Raises both MTUs if the task MTU is too low for IPv6. The host then fragments large packets.</summary>
     private (int Device, int Task) MtusOf(int mtu, NetworkView view, IPAddress address)
     {
         var taskMtu = VxlanSpec.MtuOver(
@@ -346,7 +345,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         await UpdateConntrackAsync(intent, wanted, redirected, fullCheck, ct);
     }
 
-    /// <summary>New rules affect only new connections, so the conntrack entries of existing ones must follow.</summary>
+    /// <summary>New rules affect only new connections, so existing conntrack entries must be updated too.</summary>
     private async Task UpdateConntrackAsync(
         NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected, bool fullCheck, CancellationToken ct)
     {
@@ -355,7 +354,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var mayHaveUnusedRoutes = fullCheck && redirected.Count > 0;
         if (HaveTasksStoppedServing(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
             || mayHaveUnusedRoutes)
-            await MoveClientsAsync(intent, state, redirected, primaries, ct);
+            await DrainConnectionsAsync(intent, state, redirected, primaries, ct);
         else
             _conntrackView = intent.View;
     }
@@ -367,7 +366,8 @@ internal sealed partial class NetworkReconciler : IDisposable
                 _obsoleteChains.Remove(chain);
     }
 
-    /// <summary>A steady UDP sender would keep reaching a service name's (Kubernetes Service's) old target.</summary>
+    /// <summary>Deletes the UDP conntrack entries of removed published ports and of changed service names (the
+    /// equivalent of Kubernetes Services). Otherwise a continuous sender would keep reaching the old target.</summary>
     private async Task ResetStaleUdpFlowsAsync(NetworkView view, CancellationToken ct)
     {
         if (ReferenceEquals(_conntrackView?.Names, view.Names)
@@ -404,15 +404,15 @@ internal sealed partial class NetworkReconciler : IDisposable
         _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
             view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
-    /// <summary>Updates conntrack, so that clients without an established connection leave stopping tasks.</summary>
-    /// <param name="redirected">addresses of removed tasks, whose routes are deleted with their last connection</param>
+    /// <summary>Redirects clients of stopping tasks to other tasks, except for established connections.</summary>
+    /// <param name="redirected">addresses of removed tasks; each keeps its route while a connection uses it</param>
     /// <param name="primaries">the new primary replica of each virtual IP whose primary has changed</param>
-    private async Task MoveClientsAsync(
+    private async Task DrainConnectionsAsync(
         NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected,
         IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
         var view = intent.View;
-        var leaving = AddressesOf(
+        var draining = AddressesOf(
             view.Tasks.Values.Where(task => !task.Serves && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
         known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
@@ -424,7 +424,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
             {
                 await _flows.RefuseOthersAsync(family, primaries, ct);
-                unused.ExceptWith(await _flows.EndAsync(family, leaving, isToRemovedTask, redirected, ct));
+                unused.ExceptWith(await _flows.EndAsync(family, draining, isToRemovedTask, redirected, ct));
             }
             _conntrackView = view;
         }
@@ -463,7 +463,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var published = PublishedPorts(intent.View);
         var taken = _portGuard.Reserve(published, fullCheck);
         var resolverPorts = published.SelectMany(PortGuard.ResolverPortsOf).ToHashSet(); // left to the host's DNS
-        LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
+        LocalPortKey[] exemptions = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
         TakenPorts =
         [
             .. taken.Where(port => !resolverPorts.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
@@ -475,25 +475,25 @@ internal sealed partial class NetworkReconciler : IDisposable
         var hasNamespaces =
             intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0);
         var rules = HostRules.Render(
-            onAllAddresses, onOneAddress, excepted, _uplink.Range4, _uplink.Range6, hasNamespaces);
+            onAllAddresses, onOneAddress, exemptions, _uplink.Range4, _uplink.Range6, hasNamespaces);
         rules += HostRules.RenderTrustedProxyRules(
             intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
         var areCurrent =
             rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing);
         if (!areCurrent)
-            await WriteHostRulesAsync(rules, published.Except(taken.Keys), excepted, fullCheck, ct);
+            await WriteHostRulesAsync(rules, published.Except(taken.Keys), exemptions, fullCheck, ct);
     }
 
-    /// <param name="excepted">single addresses at which a forwarded port stays with a program on the host</param>
+    /// <param name="exemptions">addresses at which a host program keeps a port that is otherwise forwarded</param>
     private async Task WriteHostRulesAsync(
-        string rules, IEnumerable<LocalPortKey> ports, LocalPortKey[] excepted, bool fullCheck, CancellationToken ct)
+        string rules, IEnumerable<LocalPortKey> ports, LocalPortKey[] exemptions, bool fullCheck, CancellationToken ct)
     {
         await _programs.RunAsync(_settings.HostNetns, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)
             LogRulesRestored(_logger);
         try
         {
-            await _udpFlows.ResetAsync(ports, excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
+            await _udpFlows.ResetAsync(ports, exemptions, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
         }
         catch (NetworkException e)
         {

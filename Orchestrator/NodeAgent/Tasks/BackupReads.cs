@@ -3,14 +3,15 @@ using System.Collections.Concurrent;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Keeps a task that was stopped for a backup from resuming while the backup reads its volumes. A read registers before
-/// it checks the tasks, and a task records that it resumes before it ends the reads, so one always sees the other.
+/// Keeps a task that was stopped for a backup from resuming while the backup reads its volumes. To avoid a race, a read
+/// first registers itself and then checks whether a task has resumed. A task first records that it is resuming and then
+/// cancels the registered reads. At least one of the two therefore notices the other.
 /// </summary>
 internal sealed class BackupReads(Func<ImmutableArray<TaskRecord>> tasks)
 {
     private readonly ConcurrentDictionary<Read, bool> _reads = new();
 
-    /// <param name="volume">its name in the engine</param>
+    /// <param name="volume">the volume's name in the engine</param>
     /// <param name="read">must not complete while it can still save a snapshot</param>
     /// <exception cref="IOException">a task has resumed already</exception>
     public async Task RunAsync(string volume, Func<CancellationToken, Task> read, CancellationToken ct)

@@ -42,7 +42,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
 
     public async Task RunRemovalsAsync(CancellationToken ct)
     {
-        // A result is kept while its request is, so that no request is carried out twice.
+        // Keep each result for as long as the managers send its request, so that no removal runs twice.
         var results = new List<VolumeRemovalResult>();
         for (var hasAllResults = true; agent.Runtime is IVolumeRuntime runtime;)
         {
@@ -57,7 +57,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         }
     }
 
-    /// <summary>The managers keep requesting an update until the node's volume list shows it.</summary>
+    /// <summary>The managers keep requesting an identity update until the node's volume list shows it.</summary>
     public async Task WriteIdentitiesAsync(CancellationToken ct)
     {
         while (agent.Runtime is IVolumeRuntime runtime)
@@ -107,7 +107,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
             };
         try
         {
-            // The highest generation (data version) also removes replaced data, which would otherwise be skipped.
+            // The runtime skips a replaced volume whose generation (data version) is newer. The maximum prevents that.
             await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
             LogRemoved(request.Volume.EngineName);
             return new VolumeRemovalResult { Removal = request.Id };

@@ -9,7 +9,6 @@ namespace Orchestrator.Raft.Log;
 /// </remarks>
 /// <param name="Term">the term of the snapshot's position</param>
 /// <param name="Total">bytes of the whole snapshot</param>
-/// <param name="Offset">the chunk's offset in the snapshot</param>
 internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offset)
 {
     public const int HeaderSize = 36;

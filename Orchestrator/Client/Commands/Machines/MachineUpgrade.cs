@@ -11,7 +11,6 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
 {
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
 
-    /// <summary>How long a restarted node must stay healthy.</summary>
     private static readonly TimeSpan HealthyTime = TimeSpan.FromSeconds(5);
 
     /// <summary>A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer

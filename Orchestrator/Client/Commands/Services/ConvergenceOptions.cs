@@ -3,7 +3,6 @@ using Orchestrator.Client.Convergence;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>-d, -q and --timeout: whether and how long to wait for a change to converge.</summary>
 internal static class ConvergenceOptions
 {
     public static IEnumerable<Option> Flags() =>
@@ -26,9 +25,8 @@ internal static class ConvergenceOptions
     }
 
     /// <summary>Commands call this before any request, so that an invalid value changes nothing.</summary>
-    public static TimeSpan? Timeout(Invocation run)
-    {
-        var nanoseconds = run.Parse("--timeout", DurationSyntax.ParseNanoseconds);
-        return nanoseconds is { } time ? TimeSpan.FromTicks(time / TimeSpan.NanosecondsPerTick) : null;
-    }
+    public static TimeSpan? Timeout(Invocation run) =>
+        run.Parse("--timeout", DurationSyntax.ParseNanoseconds) is { } nanoseconds
+            ? TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick)
+            : null;
 }

@@ -2,8 +2,8 @@ using System.Text;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>A bind mount keeps a deleted file or folder even if its path exists again, as after a checkout. Only the
-/// mount tables of this host's processes show that.</summary>
+/// <summary>Warns of bind mounts whose source was deleted and created again, as by a Git checkout. The container still
+/// sees the deleted file or folder. Only <c>/proc/PID/mountinfo</c> on this host reveals that.</summary>
 internal static class DeletedMounts
 {
     private const string Suffix = "//deleted";

@@ -26,7 +26,7 @@ internal static class RenamedData
             var fix = isDisabled
                 ? $"Enable its profile too, or first run: swarmnet service rm {pair.Old.Name}"
                 : "If you renamed the service, add --prune. To run both, list both in the files.";
-            // The same program on the same data is most likely a renamed service. Another may share it on purpose.
+            // The same program on the same data is most likely a rename. A different program may share data on purpose.
             if (ProgramOf(pair.Old).SequenceEqual(ProgramOf(pair.New)))
                 throw new CliException(ExitCode.Conflict, $"{problem}, so nothing was sent", null, fix);
             warnings.Add($"{problem}. If you renamed it, run: swarmnet service rm {pair.Old.Name}");
@@ -34,7 +34,8 @@ internal static class RenamedData
         return warnings;
     }
 
-    /// <summary>As in Docker Compose: the stack's services that the files do not enable, and are not pruned.</summary>
+    /// <summary>Orphans, as in Docker Compose, are deployed services that the files do not enable.</summary>
+    /// <remarks>Omits the orphans that this deployment prunes.</remarks>
     private static ILookup<(string Source, string Target), ServiceSpecDto> OrphansByMount(
         StackPlan plan, StackState state, StackSteps steps) => (
         from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
@@ -55,7 +56,7 @@ internal static class RenamedData
     private static bool IsLongRunning(ServiceSpecDto spec) =>
         spec.Mode is not ({ Replicated.Replicas: 0 } or { ReplicatedJob: not null } or { GlobalJob: not null });
 
-    /// <summary>Writable mounts, except sockets, /etc, and templates, which may differ for each service.</summary>
+    /// <summary>Writable mounts, except sockets, /etc, and sources that a template expands per service.</summary>
     private static IEnumerable<(string Source, string Target)> DataMountsOf(ServiceSpecDto spec) =>
         from mount in spec.Mounts()
         where mount is { ReadOnly: false, Source.Length: > 0 }

@@ -52,8 +52,7 @@ internal sealed class TaskAccessClient : IAsyncDisposable
     public static Task<TaskTargetDto> FindAsync(ApiClient api, string target, CancellationToken ct) =>
         api.GetAsync(Route(target, "port-forward"), () => TaskAccessJson.Wire.TaskTargetDto, ct);
 
-    /// <summary>Passes on the remaining frames until the result arrives.</summary>
-    /// <returns>the exit code</returns>
+    /// <summary>Passes on the remaining frames until the exit code arrives, and returns it.</summary>
     /// <exception cref="TaskAccessException">the operation failed, or its result was lost</exception>
     public int ReadToExit(Action<TaskFrame> receive, CancellationToken ct)
     {

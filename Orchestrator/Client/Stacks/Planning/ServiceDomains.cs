@@ -19,7 +19,7 @@ internal static class ServiceDomains
             if ((GatewayRules.IsProxyOption(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
-        // The managers' preview of a deployment may have to omit these labels, so they would be validated too late.
+        // Validate now: the managers' preview may have to omit these labels, and would then miss their errors.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);
         labels = RenameCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
@@ -49,7 +49,7 @@ internal static class ServiceDomains
                 service.Error(Labels, $"{GatewayOptions.BasicAuth.Label}: secret {name}: {problem}");
     }
 
-    /// <summary>Finds route conflicts within the stack: the managers check a service before the rest exist.</summary>
+    /// <summary>Finds route conflicts within the stack, which the managers would see only mid-deployment.</summary>
     private static void CheckRoutes(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)
     {
         var tls = GatewayOptions.Tls.Read(labels);

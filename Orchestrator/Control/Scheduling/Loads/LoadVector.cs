@@ -21,7 +21,6 @@ internal readonly record struct LoadVector(long Cpu, long Memory, long In, long 
     public static LoadVector operator +(LoadVector a, LoadVector b) =>
         new(a.Cpu + b.Cpu, a.Memory + b.Memory, a.In + b.In, a.Out + b.Out);
 
-    /// <summary>No part of the result is negative.</summary>
     public static LoadVector operator -(LoadVector a, LoadVector b) => new(
         Math.Max(0, a.Cpu - b.Cpu), Math.Max(0, a.Memory - b.Memory), Math.Max(0, a.In - b.In),
         Math.Max(0, a.Out - b.Out));

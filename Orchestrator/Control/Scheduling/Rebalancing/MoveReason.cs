@@ -1,29 +1,30 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
-/// Decides whether rebalancing moves a task. Ranks both nodes without the task, in the scheduler's order: soft
-/// constraints, placement preferences, the service's task count, reservations. The first difference decides.
+/// Decides whether rebalancing moves a task. Compares the source and target nodes as if the task were on neither. The
+/// first criterion that differs decides, in the scheduler's order: soft constraints, placement preferences, the
+/// service's task count, and resource reservations.
 /// </summary>
 /// <remarks>
-/// With the task on its source, a task count then differs by at least two, so the reverse move is never better.
-/// Other services do not affect a service's own criteria, so rebalancing terminates.
+/// Because the task itself is not counted, it moves only if the real task counts differ by at least two. Moving it back
+/// is then never better. Other services do not affect a service's own criteria, so rebalancing terminates.
 /// </remarks>
 internal static class MoveReason
 {
-    /// <summary>The target's reserved part must be this much lower, in millionths: a move costs a restart.</summary>
-    private const long MinShareGain = 50_000;
+    /// <summary>A move restarts the task, so it must lower the reserved fraction of a node by more than this.</summary>
+    private const long MinShareGain = 50_000; // in millionths, which is 5%
 
     /// <param name="branches">task counts per topology domain, such as a zone; one level per preference</param>
     /// <param name="source">its usage already excludes the task</param>
     /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
-    /// <param name="byLoad">for the usage strategy, replaces the criteria after the placement preferences</param>
+    /// <param name="byLoad">replaces the last two criteria under the usage strategy; otherwise null</param>
     /// <returns>the reason for the move; null if the task should stay</returns>
     public static string? Of(
         GroupNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
         Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
-        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations) // it fails there, or breaks more soft rules
+        if (to.Failures > 0 || to.SoftViolations > from.SoftViolations) // Failures: the service's recent task failures
             return null;
         var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
         if (softGain != 0)

@@ -7,7 +7,8 @@ namespace Orchestrator.Core.Model;
 /// labels, which the API hides, so every manager can resolve a tag and find a source without querying the nodes.
 /// </summary>
 /// <param name="Reference"><c>name:tag@digest</c></param>
-/// <param name="TaggedAt">Unix ms of the push that set the tag; the latest wins. 0 once it is moved or removed</param>
+/// <param name="TaggedAt">Unix time in ms of the push that set the tag; the latest push wins. 0 after the tag was moved
+/// to another image or removed</param>
 /// <param name="Size">bytes in the engine</param>
 public sealed record PushedImage(string Reference, long TaggedAt, long Size, Platform Platform)
 {

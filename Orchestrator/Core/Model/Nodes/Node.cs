@@ -4,7 +4,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A host of the cluster.</summary>
 [MessagePackObject]
 public sealed record Node : IStoreObject
 {
@@ -42,12 +41,10 @@ public sealed record Node : IStoreObject
     /// <summary>The node's tasks count as lost.</summary>
     public bool IsDown => Status.State == NodeState.Down;
 
-    /// <summary>The node accepts new tasks.</summary>
     public bool IsSchedulable => IsAvailable && !IsDiskFull;
 
     public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
-    /// <summary>The node is ready and active, and its runtime works.</summary>
     public bool IsAvailable =>
         IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
 
@@ -230,7 +227,6 @@ public sealed record NodeStatus
     /// <summary>The node's IP address as seen by the manager.</summary>
     [Key(2)] public string Address { get; init; } = "";
 
-    /// <summary>When the state was last changed.</summary>
     [Key(3)] public DateTimeOffset Since { get; init; }
 
     /// <summary>The node is down, and does not respond through the overlay network either.</summary>

@@ -5,7 +5,6 @@ namespace Orchestrator.Core.Primitives.Linux;
 
 #pragma warning disable IDE1006 // The names are those of the manual pages.
 
-// Processes, signals, users and namespaces.
 public static partial class LibC
 {
     public const int SIGHUP = 1, SIGINT = 2, SIGKILL = 9, SIGTERM = 15, SIGCONT = 18;

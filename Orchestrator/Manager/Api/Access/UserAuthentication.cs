@@ -19,7 +19,6 @@ internal static class UserAuthentication
 
     public static bool IsFromUser(this HttpContext http) => http.Features.Get<UserSession>() is not null;
 
-    /// <returns>empty when the request has none</returns>
     public static string BearerToken(HttpContext http)
     {
         var header = http.Request.Headers.Authorization.ToString();
@@ -27,7 +26,6 @@ internal static class UserAuthentication
         return isBearer ? header[BearerScheme.Length..].Trim() : "";
     }
 
-    /// <summary>A token takes precedence over a certificate.</summary>
     /// <returns><see cref="Caller.Anonymous"/> after a failure, which <see cref="RejectAsync"/> then reports</returns>
     public static async ValueTask<Caller> AuthenticateAsync(
         HttpContext http, ApiContext api, string token, X509Certificate2? certificate = null)

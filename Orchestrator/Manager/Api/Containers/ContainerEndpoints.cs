@@ -101,7 +101,6 @@ internal sealed class ContainerEndpoints(ApiContext context)
         await ForwardAsync(http, container, target);
     }
 
-    /// <summary>Admission plugins, if there are any, review the change first.</summary>
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)
     {
         if (context.ManagerFor(http) is not { } manager || !PluginReviews.AreEnabled(manager.State))

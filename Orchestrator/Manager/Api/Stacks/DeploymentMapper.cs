@@ -32,7 +32,8 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <summary>The last successful revision's images, and newer services' unless the newest revision failed.</summary>
+    /// <summary>The images of the last successful revision, followed by those of services that were added since. The
+    /// added services are omitted if an earlier revision succeeded and the newest one failed.</summary>
     public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);
@@ -58,7 +59,7 @@ internal static class DeploymentMapper
         ];
     }
 
-    /// <summary>Only the leader ends a deployment, so that all clients see the same outcome.</summary>
+    /// <summary>Never reports a final state. Only the leader ends a deployment, so that all clients agree.</summary>
     private static DeploymentStatusDto OfRunning(RolloutStatus status) => new()
     {
         State = status.Stage == RolloutStage.AwaitsPromotion ? DeploymentStatusDto.Paused : DeploymentStatusDto.Running,

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>
-/// A mount namespace in which the links and devices below one directory cannot be followed or opened. restic walks by
-/// path, so a task could otherwise lead it to the host's files by replacing a directory with a link.
+/// A mount namespace in which symlinks below one directory are not followed, and devices there cannot be opened. restic
+/// traverses by path, so a task could otherwise redirect it to host files by replacing a directory with a symlink.
 /// </summary>
 internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : IDisposable
 {
@@ -22,14 +22,15 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
             || ProgramPath.Find("nsenter", ProgramPath.Default, "/") is not { } program)
             return null;
         SafeFileHandle? handle = null;
-        // A dedicated thread, because it stays in the namespace, and threads that it started would inherit that.
+        // Use a dedicated thread: it never leaves the namespace, and any thread that it started would inherit it.
         var thread = new Thread(() => handle = Enter(directory));
         thread.Start();
         thread.Join();
         return handle is null ? null : new ConfinedMount(program, handle);
     }
 
-    /// <summary>A command prefix that enters the namespace. nsenter's --wd would open the directory outside.</summary>
+    /// <summary>A command prefix that enters the namespace and then changes to the working directory.</summary>
+    /// <remarks>It uses a shell, because <c>nsenter --wd</c> would open the directory outside the namespace.</remarks>
     public string[] Prefix(string workingDirectory) =>
     [
         nsenter, $"--mount=/proc/{Environment.ProcessId}/fd/{mountNs.DangerousGetHandle()}", "--",

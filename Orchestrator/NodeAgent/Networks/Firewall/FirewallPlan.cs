@@ -18,7 +18,7 @@ internal static partial class FirewallPlan
     private const string AcceptReplies = "-o sn0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT";
     private const string DropInbound = "! -i sn0 -o sn0 -m conntrack --ctstate NEW -j DROP";
 
-    /// <summary>Spelled as iptables lists them. The order of those that are used together does not matter.</summary>
+    /// <summary>Written exactly as iptables lists them. Rules that are installed together work in any order.</summary>
     private static readonly ImmutableArray<string> OwnRules =
         [AcceptOutbound, AcceptInbound, AcceptReplies, DropInbound];
 
@@ -63,9 +63,9 @@ internal static partial class FirewallPlan
     };
 
     /// <summary>
-    /// Normally accepts all overlay traffic. The exception is IPv6 that Docker does not manage while <c>INPUT</c>
-    /// denies by default. That closes Docker's IPv6 ports, which its userland proxy serves, so swarmnet's published
-    /// ports stay closed too, until an administrator's <c>FORWARD</c> rule accepts them.
+    /// Normally accepts all overlay traffic. The exception is IPv6 on a host where Docker does not manage the rules and
+    /// <c>INPUT</c> denies by default. Docker's own IPv6 ports are closed there, as its userland proxy serves them.
+    /// swarmnet's published ports then stay closed too, until an administrator's <c>FORWARD</c> rule accepts them.
     /// </summary>
     private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
     {
@@ -76,12 +76,13 @@ internal static partial class FirewallPlan
         return DeniesByDefault(listing, Forward) ? outboundOnly : outboundOnly.Add(DropInbound);
     }
 
-    /// <summary>ufw's chains exist even while it allows everything. When it denies, it sets the policy.</summary>
+    /// <summary>ufw's chains exist even if it allows everything, so only the policy or a catch-all counts.</summary>
     private static bool DeniesByDefault(string[] listing, string chain) =>
         listing.Contains($"-P {chain} DROP")
         || RulesOf(listing, chain).Any(rule => CatchAllRule().Match(rule).Groups["deny"].Success);
 
-    /// <summary>How many rules precede ours. Docker's do, so that they restrict a service as a container.</summary>
+    /// <summary>The number of rules that precede swarmnet's. Docker's chains come first, so that their restrictions
+    /// apply to services as they do to containers.</summary>
     private static int InsertPosition(string[] forward)
     {
         if (forward.Contains($"-j {DockerUser}"))

@@ -12,7 +12,6 @@ internal sealed record HelperRecord(int Pid, long StartTicks, string ConfigHash)
     internal static HelperRecord Current(string hash) =>
         new(Environment.ProcessId, ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0, hash);
 
-    /// <returns>null when there is none</returns>
     internal static HelperRecord? Load(string path)
     {
         try

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="router">the path of the network namespace that has the other end of each task's veth pair</param>
 internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
 {
-    /// <summary>The number of extra subnets that were added, by the index of the router's interface.</summary>
+    /// <summary>For each router interface index, the number of extra subnets that its task has routes to.</summary>
     private Dictionary<int, int> _added = [];
 
     /// <summary>Does nothing unless a network has grown. A container that is still starting is retried later.</summary>
@@ -40,8 +40,8 @@ internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
             veth.TryGetProperty("link_netnsid", out var id) ? peers.Value.GetValueOrDefault(id.GetInt32()) : null;
     }
 
-    /// <summary><c>src</c> fails in any namespace but the task's: a new interface is on the host at first.</summary>
-    /// <remarks>The metric keeps these routes from colliding with those that the engine adds.</remarks>
+    /// <summary>A new interface starts out in the host's namespace. Specifying <c>src</c> makes the command fail there,
+    /// so routes are added only in the task's. The metric avoids collisions with the engine's routes.</summary>
     private async Task<bool> TryAddAsync(
         string netns, Attachment joined, ImmutableArray<string> subnets, CancellationToken ct)
     {

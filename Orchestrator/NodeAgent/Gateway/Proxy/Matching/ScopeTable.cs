@@ -3,8 +3,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 /// <summary>
-/// The scopes (rules for a path prefix) of one service on one host. All paths lead to the same tasks, and servers parse
-/// paths differently. A request must therefore pass the checks of every scope that a task could consider it to be in.
+/// The scopes of one service on one host. A scope is a path prefix with its own rules, such as authentication. A task's
+/// server may parse a path differently than the proxy does, and all paths reach the same tasks. To prevent a bypass, a
+/// request must pass the checks of every scope that its path could be in.
 /// </summary>
 /// <param name="scopes">one of them has an empty path</param>
 internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> scopes)
@@ -25,7 +26,7 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
         if (PathVariants.Of(path) is not { } variants)
             return null;
 
-        // The scopes that the path may be in. The first is preferred: the route was matched by the normalized path too.
+        // Collect the scopes that the path could be in. The normalized path's is preferred, as it selected the route.
         List<RouteRules> possible = [LongestMatch(RequestPath.Normalize(target)), LongestMatch(path)];
         foreach (var scope in _longestFirst)
             if (!ScopedOptions.IsUnder(path, scope.Path) && variants.MayStartWith(scope.Segments))

@@ -61,7 +61,6 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
         }
     }
 
-    /// <summary>May be called more than once.</summary>
     public void Release()
     {
         if (!_isReleased)
