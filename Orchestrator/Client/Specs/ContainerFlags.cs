@@ -4,7 +4,6 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Flags for the container's process.</summary>
 internal static class ContainerFlags
 {
     public static IEnumerable<Option> Options() =>

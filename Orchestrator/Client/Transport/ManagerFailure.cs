@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>Why one manager did not serve a request.</summary>
 internal sealed record ManagerFailure(string Host, string Reason)
 {
     /// <summary>The error code of the manager's response; null if there was none.</summary>

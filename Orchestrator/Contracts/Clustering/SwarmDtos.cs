@@ -35,7 +35,6 @@ public sealed record SwarmDto
     public JoinTokensDto? JoinTokens { get; set; }
 }
 
-/// <summary>The secret tokens with which a host joins the cluster.</summary>
 public sealed record JoinTokensDto
 {
     public string Worker { get; set; } = "";

@@ -23,8 +23,8 @@ public static class CertificateSources
                 + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
             : null);
 
-    /// <summary>A DNS domain is a zone with DNS-01 credentials and allowed namespaces. Others cannot use HTTP-01 there
-    /// either: all namespaces share an ACME account, and the CA reuses its validations.</summary>
+    /// <summary>A DNS domain is a zone with DNS-01 credentials for some namespaces. Other namespaces cannot even use
+    /// HTTP-01 in that zone, because all namespaces share one ACME account whose validations the CA reuses.</summary>
     /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
     public static string? DnsRefusal(AcmeSettings settings, string host, string ns)
@@ -38,7 +38,7 @@ public static class CertificateSources
             + "or provide a certificate with --domain-certificate SECRET";
     }
 
-    /// <summary>The hosts of all namespaces that lose their ACME access, or switch to ACME without access.</summary>
+    /// <summary>The hosts, in all namespaces, that the new settings would newly deny an ACME certificate.</summary>
     public static IEnumerable<(Service Service, string Host)> RefusedBy(StateSnapshot state, AcmeSettings next) =>
         from service in state.Unscoped.Services.Values
         from host in HostsOf(service.Spec)

@@ -8,7 +8,7 @@ public sealed partial class DnsCredentials
 {
     private const int MaxBytes = 64 * 1024;
 
-    /// <summary>Shorter values are settings such as a TTL, and also occur in unrelated text.</summary>
+    /// <summary>Shorter values are not redacted: they are settings such as a TTL, and occur in other text.</summary>
     private const int MinRedactedValue = 4;
 
     private const int MinRedactedPart = 12;
@@ -17,7 +17,7 @@ public sealed partial class DnsCredentials
 
     public DnsCredentials(Secret secret) => Problem = Read(secret);
 
-    /// <summary>Null if the secret is usable. It quotes nothing of the data.</summary>
+    /// <summary>Why the secret is unusable, or null. The message never quotes the secret's data.</summary>
     public string? Problem { get; }
 
     public IReadOnlyDictionary<string, string> Variables => _variables;
@@ -25,14 +25,15 @@ public sealed partial class DnsCredentials
     [GeneratedRegex("""^(?:export +)?(?<name>[A-Z][A-Z0-9_]*)=(?:"(?<value>.*)"|'(?<value>.*)'|(?<value>.*))$""")]
     private static partial Regex Assignment { get; }
 
-    /// <summary>These would load other code, or change lego's account, hooks or logging.</summary>
+    /// <summary>Variables that would load other code, or change the ACME client's account, hooks or logging.</summary>
     [GeneratedRegex("^(PATH$|LD_|GCONV_|BASH_|LEGO_(?!DISABLE_CNAME_SUPPORT$|EXPERIMENTAL_))")]
     private static partial Regex Reserved { get; }
 
     [GeneratedRegex("""\?[^\s"]*=[^\s"]*""")]
     private static partial Regex UrlQuery { get; }
 
-    /// <summary>Providers quote URLs and responses in their errors. A value may be a list of tokens.</summary>
+    /// <summary>Removes credentials and URL queries from a provider's error, which may quote URLs and responses. A
+    /// value may be a list of tokens, so its parts are redacted too.</summary>
     public string Redact(string text)
     {
         var secrets =

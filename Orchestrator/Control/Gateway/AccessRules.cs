@@ -2,10 +2,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// Merges the authentication and client allow-lists of two specs. An option's label applies to the whole service, and
-/// an item (<see cref="ScopedOption"/>) overrides it for one scope: a host, a path prefix, or both. Pure.
-/// </summary>
+/// <summary>Merges the authentication settings and client allow-lists of two specs. Pure.</summary>
+/// <remarks>An option's label applies to the whole service. A <see cref="ScopedOption"/> overrides the label for one
+/// scope, which is a host, a path prefix, or both.</remarks>
 internal static class AccessRules
 {
     private static readonly ServiceOption[] AccessOptions =
@@ -28,7 +27,8 @@ internal static class AccessRules
         foreach (var option in AccessOptions)
         {
             var merged = MergeOption(spec, earlier, option, prefersEarlier);
-            if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec)) // its settings come with it
+            // If forward auth has changed, also merge the options that configure it.
+            if (option == RouteOptions.ForwardAuth && !ReferenceEquals(merged, spec))
                 merged = ForwardAuthOptions.Aggregate(
                     merged, (next, other) => MergeOption(next, earlier, other, prefersEarlier));
             spec = merged;
@@ -46,7 +46,7 @@ internal static class AccessRules
         return desired.TrueForAll(item => item.Text == TextAt(spec, item)) ? spec : WithValues(spec, option, desired);
     }
 
-    /// <summary>Each combination of the option's hosts and paths, widest first. The first one covers all.</summary>
+    /// <summary>All combinations of the overrides' hosts and paths, widest first. The first is service-wide.</summary>
     private static IEnumerable<ScopedOption> ScopesOf(ServiceOption option, IEnumerable<ScopedOption> allItems)
     {
         var items = allItems.Where(item => item.Option == option).ToList();
@@ -55,7 +55,7 @@ internal static class AccessRules
                select new ScopedOption(host, path, option, Text: null);
     }
 
-    /// <summary>The first value becomes the label. A scope needs an item only if it would inherit another.</summary>
+    /// <summary>Stores the first value as the label. Scopes that would inherit a wrong value get an override.</summary>
     private static ServiceSpec WithValues(ServiceSpec spec, ServiceOption option, List<ScopedOption> values)
     {
         var labels = spec.Labels.Remove(option.Label);
@@ -64,7 +64,7 @@ internal static class AccessRules
             RouteOptions.Scoped.Of(spec).Where(item => item.Option != option));
         foreach (var item in values.Skip(1))
             if (item.Text != TextAt(merged, item))
-                merged = ScopedOptions.WithItems( // an item is stored as one line
+                merged = ScopedOptions.WithItems( // an override is stored as one line
                     merged, RouteOptions.Scoped.Of(merged).Add(item with { Text = item.Text?.Replace('\n', ',') }));
         return merged;
     }

@@ -14,7 +14,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
         var hasTask = state.TasksOn(target.Id).Values.Any(task => Uses(task) && !task.Status.State.IsTerminal());
         if (!hasTask && !IsVolumeMovingTo(state, target, service, now))
             return new([], "no task of this node needs a copy");
-        // A node keeps the image after its task has ended. Revisions remember the nodes of deleted tasks.
+        // A node keeps the image after its task has ended. Revisions record the nodes of deleted tasks.
         var ofTasks = state.TasksOf(service.Id).Values.Where(FormerNodes.HasHadImage)
             .Where(task => task.NodeId is not null && Uses(task)).Select(task => task.NodeId!.Value);
         var ofRevisions = state.RevisionsOf(service.Id)
@@ -27,7 +27,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             .ToList();
         if (sources.Count == 0 || !HasHostAccess(state, service))
             return new(sources, "no other node of this service can supply it");
-        // A worker could send any content, and so become root on the target.
+        // A compromised worker could send a malicious image, and so become root on the target node.
         return new(
             sources.FindAll(node => node.Spec.Role == NodeRole.Manager),
             "only workers have it, and a service with host access takes copies only from managers");
@@ -48,7 +48,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             .SelectMany(item => ServiceReach.SpecsInUse(state, item))
             .Any(spec => HasHostAccess(state, spec));
 
-    /// <summary>Ports, log drivers and remote volumes need host permissions, but give the image no access.</summary>
+    /// <summary>Ignores ports, log drivers and remote volumes, which give the container no host access.</summary>
     private static bool HasHostAccess(StateSnapshot state, ServiceSpec spec)
     {
         var template = spec.Template.MapContainers(item => item with { Mounts = item.Mounts.RemoveAll(IsRemote) });

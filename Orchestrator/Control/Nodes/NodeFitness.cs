@@ -8,18 +8,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>
-/// Decides whether a task must leave a node that is down or drained. A budget is like a PodDisruptionBudget. Tasks of
-/// global services and global jobs are pinned to their node, like DaemonSet pods. A sharer is a task that uses the
-/// network or volumes of another task, its owner.
-/// </summary>
+/// <summary>Decides whether a task must leave a node that is down or drained.</summary>
+/// <remarks>The tasks of global services and global jobs are pinned to their node, like DaemonSet pods. A task that
+/// uses the network or volumes of another task is a sharer of that owner task.</remarks>
 public static class NodeFitness
 {
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
     public static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is not { IsDown: false };
 
-    /// <summary>The task must never run twice, but its unreachable node may not have stopped (fenced) it.</summary>
+    /// <summary>The task must never run twice, and its unreachable node is not known to have fenced it.</summary>
     public static bool MayStillRun(StateSnapshot state, ServiceTask task)
     {
         if (PodIdentity.AwaitsNode(state, task))
@@ -29,7 +27,7 @@ public static class NodeFitness
         return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
     }
 
-    /// <summary>Its node is lost, or its drain deadline has passed. A pinned task waits for a lost node.</summary>
+    /// <summary>True if the node is lost or its drain deadline has passed. A pinned task stays on a lost one.</summary>
     internal static bool MustLeave(TaskPlan plan, ServiceTask task)
     {
         if (MayStillRun(plan.State, task))
@@ -39,10 +37,9 @@ public static class NodeFitness
         return IsDrained(plan.State, task) && !MayLeaveGracefully(plan, task) && !WaitsForBudget(plan, task);
     }
 
-    /// <summary>
-    /// The task on a drained node keeps running for its budget. It would be missing for as long as the drain lasts, so
-    /// only a deadline that the user has set overrides the budget.
-    /// </summary>
+    /// <summary>Whether a disruption budget keeps the task running on a drained node. The task cannot move, so its
+    /// replica would be unavailable for the whole drain. Therefore only a drain deadline that the user has set
+    /// overrides the budget.</summary>
     internal static bool WaitsForBudget(TaskPlan plan, ServiceTask task)
     {
         var state = plan.State;
@@ -54,12 +51,13 @@ public static class NodeFitness
             return false;
         if (HasProtectedOwner(state, task))
             return true;
-        // A down node would stop the task when it returns, regardless of the other replicas' state by then.
+        // A down node would apply the stop when it reconnects, even if other replicas are unavailable by then.
         return IsProtectedFromDrain(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
-    /// <summary>Whether a drain must not simply stop the task: it or a sharer has a budget or database peers, and one
-    /// of them has data that keeps it on the node. A restore in progress also protects it.</summary>
+    /// <summary>Whether a drain needs admission to stop the task. It does if the task or a sharer has a disruption
+    /// budget or database peers, and any of these tasks is pinned to the node by its data. It also does while the task
+    /// is restoring a backup.</summary>
     public static bool IsProtectedFromDrain(StateSnapshot state, ServiceTask task)
     {
         if (VolumeHolds.RestoredBy(state, task) is not null)
@@ -91,17 +89,17 @@ public static class NodeFitness
             && plan.IsDue(node.Status.Since + wait);
     }
 
-    /// <summary>The eviction that starts a drain's deadline. One from rebalancing may be old, and is ignored.</summary>
+    /// <summary>The eviction that starts the drain timer. Rebalancing evictions may be old, and are ignored.</summary>
     public static Eviction? DrainEvictionOf(ServiceTask task) =>
         task.Eviction is { IsRebalancing: true } ? null : task.Eviction;
 
-    /// <summary>False for a task that stays until the drain has moved its volumes.</summary>
+    /// <summary>The task's node is being drained. False while the task waits for its volumes to be moved.</summary>
     public static bool IsDrained(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
         && !VolumeDrains.KeepsTask(state, node, task);
 
-    /// <summary>The task keeps running until the drain deadline, which starts when the node controller marks it for
-    /// eviction. With a state format before <see cref="Formats.Lifecycle"/>, it stops immediately.</summary>
+    /// <summary>Whether the task may keep running until the drain deadline, which counts from its eviction by the node
+    /// controller. State formats before <see cref="Formats.Lifecycle"/> have no such grace period.</summary>
     private static bool MayLeaveGracefully(TaskPlan plan, ServiceTask task)
     {
         if (LeavesLast(plan.State, task))
@@ -110,7 +108,7 @@ public static class NodeFitness
             || task.Status.State != TaskState.Running)
             return false;
         if (DrainEvictionOf(task) is not { } eviction)
-            return true; // not marked yet
+            return true; // the node controller has not evicted the task yet
         var deadline = eviction.At + Draining.DeadlineOf(plan.State.Node(task.NodeId!.Value)!);
         return eviction.IsGraceful && !plan.IsDue(deadline);
     }
@@ -125,5 +123,5 @@ public static class NodeFitness
 
     /// <summary>The task is pinned to a node that accepts no new tasks: paused, full, unreachable or removed.</summary>
     public static bool IsNodeBlocked(StateSnapshot state, ServiceTask task) =>
-        task.PinnedNode is { } only && !(state.Node(only) is { } node && node.IsSchedulable);
+        task.PinnedNode is { } id && !(state.Node(id) is { } node && node.IsSchedulable);
 }

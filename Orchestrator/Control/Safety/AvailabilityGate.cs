@@ -5,15 +5,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>
-/// Decides whether tasks may stop now, like the Kubernetes eviction API: by disruption budgets and the
-/// <see cref="StopRules"/>. Pure. Use one instance per decision: admitted stops count against later ones. Propose
-/// <see cref="Preconditions"/> in the same transaction as the stops. A sharer is a task that uses the network or
-/// volumes of another task, its owner, and stops with it. A hold locks a volume for a backup, restore or move.
-/// </summary>
+/// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API, by applying disruption budgets and
+/// the <see cref="StopRules"/>. A task that uses the network or volumes of another task is a sharer of that owner task,
+/// and stops together with it. Pure.</summary>
+/// <remarks>Use one instance per decision, because each admitted stop counts against the later ones. Propose
+/// <see cref="Preconditions"/> in the same transaction as the stops.</remarks>
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
-    /// <summary>A larger service would write all its task ids to the log for each step of an update.</summary>
+    /// <summary>Without this limit, each update step of a large service would write all task ids to the log.</summary>
     private const int MaxPreconditions = 256;
 
     private readonly StateSnapshot _state = snapshot.Unscoped;
@@ -21,8 +20,9 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>Services whose ready tasks an admitted stop relies on; see <see cref="RequiredTasksOf"/>.</summary>
-    private readonly Dictionary<ServiceId, bool> _reliedOn = [];
+    /// <summary>The services whose ready tasks the admitted stops rely on. The value is the <c>requiresAll</c> argument
+    /// of <see cref="RequiredTasksOf"/>.</summary>
+    private readonly Dictionary<ServiceId, bool> _requiredServices = [];
 
     private bool _waitsForRestoreOrPeer;
 
@@ -37,7 +37,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     public DateTimeOffset Now => now;
 
-    /// <summary>The results so far depend on more than one service's tasks, so a refused stop must be polled.</summary>
+    /// <summary>A rejected stop must be polled, because it depends on a restore or on another service.</summary>
     public bool NeedsPolling => _waitsForRestoreOrPeer || SpansServices;
 
     private bool SpansServices => _replicas.Count > 1;
@@ -50,16 +50,16 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
-        // A running restore comes first, because it also delays the stops that ignore budgets.
+        // Check for a running restore first, because it also delays the stops that ignore budgets.
         var rule = StopRules.Of(cause);
-        if (rule.WaitsForRestore && RestoreAmong(tasks) is { } volume)
+        if (rule.WaitsForRestore && VolumeBeingRestored(tasks) is { } volume)
         {
             _waitsForRestoreOrPeer = true;
             return VolumeHolds.ReasonOf(volume);
         }
         if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
             return null;
-        var serving = ServingAmong(tasks, rule);
+        var serving = ServingTasksOf(tasks, rule);
         if ((ExceededLimit(serving, rule) ?? PeerToWaitFor(serving, rule)) is { } reason)
             return reason;
         // A drain stops a database's primary after its standbys, so that it fails over only once.
@@ -72,7 +72,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     {
         var rule = StopRules.Of(cause);
         return rule.Budget != BudgetRule.Ignored && tasks.Any(task => HasBudget(_state, task))
-            && ExceededLimit(ServingAmong(tasks, rule), rule) is not null;
+            && ExceededLimit(ServingTasksOf(tasks, rule), rule) is not null;
     }
 
     /// <summary>Counts the tasks as stopped, unless they must wait. Issues no <see cref="StopPermit"/>.</summary>
@@ -83,12 +83,12 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
             return reason;
         var rule = StopRules.Of(cause);
         if (rule.Budget >= BudgetRule.AtLeastOne) // budgets are enforced, not ignored or merely preferred
-            AddPreconditions(ServingAmong(tasks, rule), rule);
+            AddPreconditions(ServingTasksOf(tasks, rule), rule);
         CountAsStopped(tasks);
         return null;
     }
 
-    /// <summary>For tasks that the same decision stops regardless of budgets.</summary>
+    /// <summary>Records tasks that the same decision stops regardless of budgets.</summary>
     public void CountAsStopped(IEnumerable<ServiceTask> tasks)
     {
         foreach (var task in WithSharers(_state, tasks))
@@ -96,9 +96,9 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
 
-    /// <summary>Preconditions on the ready tasks that the admitted stops rely on. If two decisions use one snapshot,
-    /// each changes a task that the other requires, so the store accepts only the first.</summary>
-    public IEnumerable<Change> Preconditions() => _reliedOn
+    /// <summary>Requires that the ready tasks on which the admitted stops rely are unchanged. If two decisions race,
+    /// each stops a task that the other requires, so the store accepts only the first.</summary>
+    public IEnumerable<Change> Preconditions() => _requiredServices
         .SelectMany(entry => RequiredTasksOf(entry.Key, requiresAll: entry.Value))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
@@ -112,15 +112,15 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
 
-    /// <param name="requiresAll">false for only the tasks that a backup or move could stop meanwhile</param>
+    /// <param name="requiresAll">if false, returns only the tasks that a concurrent backup or move could stop</param>
     private IEnumerable<ServiceTask> RequiredTasksOf(ServiceId service, bool requiresAll)
     {
         if (requiresAll)
             return ReplicasOf(service).Tasks;
-        return _state.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(IsOnNodeWithHold);
+        return _state.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(MayUseLockedVolume);
     }
 
-    private Volume? RestoreAmong(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
+    private Volume? VolumeBeingRestored(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
         ? null
         : tasks.Select(task => VolumeHolds.RestoredBy(_state, task)).FirstOrDefault(volume => volume is not null);
 
@@ -134,7 +134,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private string? ViolationOf(Limit limit, ServiceTask[] serving, HashSet<TaskId> ids)
     {
         var lost = SlotsLeftUnready(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
-        // A slot whose task is only starting is both lost and unavailable, and must not count twice.
+        // A slot whose task is still starting is already unavailable. Subtract it, so that it does not count twice.
         var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
             - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
         if (lost.Length == 0 || othersDown + lost.Length <= limit.Max)
@@ -151,7 +151,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
             .DistinctBy(task => (task.ServiceId, task.SlotKey)),
     ];
 
-    /// <summary>Peers are separate services that form one database cluster, so they stop one at a time.</summary>
+    /// <summary>Peers are separate services that form one database cluster. They must stop one at a time.</summary>
     private string? PeerToWaitFor(ServiceTask[] serving, StopRule rule)
     {
         var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
@@ -160,7 +160,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         foreach (var task in SlotsLeftUnready(withPeers, [.. serving.Select(item => item.Id)]))
         {
             if (rule.StopConcurrency != StopConcurrency.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
-                continue; // parallelism 0 means all at once, but does not apply to a backup or move
+                continue; // parallelism 0 lets all peers stop at once, except for a backup or move
             var awaited = PeersOf(task, rule)
                 .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
                 .FirstOrDefault(other => PeerOutages.MustWaitFor(_state, other, task, Serves, now));
@@ -185,28 +185,28 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private void AddPreconditions(ServiceTask[] serving, StopRule rule)
     {
         foreach (var task in serving)
-            _reliedOn.TryAdd(task.ServiceId, false);
-        // Updates and drains are decided by the service's own reconciliations. Those are sequential and cannot race
-        // each other, so a large service need not require all its tasks.
-        var isOwnDecision = rule.StopConcurrency == StopConcurrency.Parallelism && !SpansServices;
+            _requiredServices.TryAdd(task.ServiceId, false);
+        // A service's own reconciliations decide its updates and drains. They run sequentially and cannot race each
+        // other, so a large service does not need a precondition on every task.
+        var isSequential = rule.StopConcurrency == StopConcurrency.Parallelism && !SpansServices;
         foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
-            if (!isOwnDecision || ReplicasOf(service).Expected <= MaxPreconditions)
-                _reliedOn[service] = true;
+            if (!isSequential || ReplicasOf(service).Expected <= MaxPreconditions)
+                _requiredServices[service] = true;
         foreach (var peer in serving.SelectMany(task => PeersOf(task, rule)))
-            _reliedOn[peer.Id] = true;
+            _requiredServices[peer.Id] = true;
     }
 
     private static int ParallelismOf(Service service) =>
         (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
-    private bool IsOnNodeWithHold(ServiceTask task) => (IsSharer(task) || _state.SpecOf(task).Template.HasMounts())
+    private bool MayUseLockedVolume(ServiceTask task) => (IsSharer(task) || _state.SpecOf(task).Template.HasMounts())
         && _state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Hold is not null);
 
     private static bool IsSharer(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
 
-    /// <summary>The tasks whose stop reduces availability. Unready ones are excluded, so that an update can repair a
-    /// service. A backup or move (<see cref="StopConcurrency.OneByOne"/>) is no repair: starting tasks count.</summary>
-    private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopRule rule) =>
+    /// <summary>The tasks whose stop reduces availability. Unready tasks are excluded, so that an update can repair a
+    /// broken service. A backup or move (OneByOne) repairs nothing, so it also counts the starting tasks.</summary>
+    private ServiceTask[] ServingTasksOf(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
         .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
             && (Serves(task) || (rule.StopConcurrency == StopConcurrency.OneByOne && IsStarting(task)))),
@@ -250,7 +250,8 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
                 [service.Id], max, allowsOneStop, $"service {service.Spec.Name} has --max-unavailable {max}");
     }
 
-    /// <summary>Without a budget: 1 for a backup or move; during one, the update parallelism for other stops.</summary>
+    /// <summary>Limits a service that has no budget. A backup or move may stop one replica at a time. While a volume
+    /// operation keeps a replica unavailable, the update parallelism limits the other stops.</summary>
     private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;

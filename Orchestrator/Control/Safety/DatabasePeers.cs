@@ -4,10 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>
-/// Detects peers: the replicas of one database that a Compose file declares as separate services, with the same stack
-/// and image, one task each and their own writable data. A heuristic: it may only delay a stop or rank nodes. Pure.
-/// </summary>
+/// <summary>Detects peers: replicas of one database that a Compose file declares as separate services. Peers have the
+/// same stack and image, one task each, and their own writable data. Pure.</summary>
+/// <remarks>This is a heuristic, so callers may use it only to delay a stop or to rank nodes.</remarks>
 public static class DatabasePeers
 {
     /// <returns>the service's peers, without the service itself; empty if it has none</returns>
@@ -18,26 +17,26 @@ public static class DatabasePeers
         var (stack, image) = (StackOf(service), RepositoryOf(service));
         var similar = state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
             && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image).ToArray();
-        var writers = similar.SelectMany(DataSourcesOf, (one, source) => (one, source))
-            .ToLookup(writer => writer.source, writer => writer.one);
+        var writers = similar.SelectMany(DataSourcesOf, (writer, source) => (writer, source))
+            .ToLookup(pair => pair.source, pair => pair.writer);
         var peers = Array.FindAll(similar, HasOwnData);
-        var isPeer = Array.Exists(peers, one => one.Id == service.Id);
-        return isPeer ? [.. peers.Where(one => one.Id != service.Id)] : [];
+        var isPeer = Array.Exists(peers, candidate => candidate.Id == service.Id);
+        return isPeer ? [.. peers.Where(candidate => candidate.Id != service.Id)] : [];
 
         // Services that write to one volume or path share their data, so they are not replicas of each other.
-        bool HasOwnData(Service one) => DataSourcesOf(one)
-            .Any(source => writers[source].All(other => other.Id == one.Id || ArePinnedApart(one, other)));
+        bool HasOwnData(Service candidate) => DataSourcesOf(candidate)
+            .Any(source => writers[source].All(other => other.Id == candidate.Id || ArePinnedApart(candidate, other)));
     }
 
-    /// <summary>Excludes autoscaled services, and those whose disruption budget names the peers explicitly.</summary>
+    /// <summary>Autoscaled services do not count, nor do those whose disruption budget defines their peers.</summary>
     public static bool IsCandidate(StateSnapshot state, Service service) =>
         service.Spec is { Mode: { Kind: ModeKind.Replicated, Replicas: 1 } } spec && spec.Template.HasMounts()
         && StackOf(service) is not null && DataSourcesOf(service).Any() && state.PolicyOf(service) is null
         && !DisruptionBudget.Of(spec).Any();
 
-    /// <summary>Different constraints imply different nodes, so equal names or paths are separate data.</summary>
-    private static bool ArePinnedApart(Service one, Service other) =>
-        one.Spec.Template.Placement?.Constraints is [_, ..] own
+    /// <summary>Assumes that different constraints mean different nodes, so equal mounts do not share data.</summary>
+    private static bool ArePinnedApart(Service candidate, Service other) =>
+        candidate.Spec.Template.Placement?.Constraints is [_, ..] own
         && other.Spec.Template.Placement?.Constraints is [_, ..] others && !own.SequenceEqual(others);
 
     private static string? StackOf(Service service) => service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace);

@@ -33,10 +33,8 @@ internal static class GlobalTasks
             || !node.IsSchedulable || PlacementFit.RejectionOf(node, spec) is not null);
     }
 
-    /// <summary>
-    /// Stops the running tasks on the nodes that the constraints exclude. Call it after the rolling update step, so
-    /// that the tasks of the new template serve first.
-    /// </summary>
+    /// <summary>Stops the running tasks on nodes that the constraints exclude.</summary>
+    /// <remarks>Call it after the rolling update step, so that the updated tasks serve first.</remarks>
     public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var state = plan.State;
@@ -54,7 +52,7 @@ internal static class GlobalTasks
                 (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
             if (hasDisruptionBudget && isAddingTask)
                 continue;
-            // If the task's own revision allows the node, the update excludes it. Otherwise the node has changed.
+            // If the task's own spec allows the node, the update has excluded it. Otherwise the node has changed.
             var isExcludedByUpdate = PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
             var awaitsEligibleNode = hasDisruptionBudget && !hasEligibleNode;
             if (isExcludedByUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
@@ -64,13 +62,14 @@ internal static class GlobalTasks
         }
     }
 
-    /// <summary>The update's unused parallelism; 0 while it replaces other tasks, or must wait for a node.</summary>
+    /// <summary>The update's unused parallelism. It is 0 while the update replaces other tasks, and while it waits for
+    /// an eligible node.</summary>
     private static int StopsAllowedByUpdate(
         TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded, bool hasEligibleNode)
     {
         var isUpdating = plan.Active.Except(excluded)
             .Any(task => progress.IsUpdating(task) && !WaitsForOldTask(task, progress));
-        // ReasonToHoldUpdate does not cover the case in which the previous revision matches no node either.
+        // Check for an eligible node here too: ReasonToHoldUpdate misses it if the old revision also matches no node.
         if (isUpdating || (!hasEligibleNode && progress.Policy.FailureAction != FailureAction.Continue))
             return 0;
         return progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(plan.State, task));
@@ -113,7 +112,7 @@ internal static class GlobalTasks
             && PlacementFit.RejectionOf(node, spec) is null);
     }
 
-    /// <summary>Stops tasks on removed, drained or unsuitable nodes, except those left to StopExcluded.</summary>
+    /// <summary>Stops tasks on removed, drained or unsuitable nodes, unless StopExcluded handles them.</summary>
     private static void StopIneligible(TaskPlan plan, ulong run, ServiceSpec spec)
     {
         foreach (var task in plan.Tasks)
@@ -122,14 +121,14 @@ internal static class GlobalTasks
                 continue;
             if (plan.State.Node(nodeId) is not { } node)
             {
-                plan.TryStop(task, StopCause.NodeLost, TaskState.Remove); // nothing else would clear its history
+                plan.TryStop(task, StopCause.NodeLost, TaskState.Remove); // nothing else deletes this slot's old tasks
                 continue;
             }
             if (task.Desired > TaskState.Complete || Restarts.IsFinal(plan.State, task)
                 || PlacementFit.RejectionOf(node, spec) is not { } reason)
                 continue;
             var isDrained = node.Spec.Availability == Availability.Drain;
-            // On a drained node, it outlasts the tasks that may need it, and respects its disruption budget.
+            // On a drained node, the task stops after the tasks that may need it, and within its disruption budget.
             if (isDrained && !NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
                 plan.TryEvict(task, StopCause.ForcedDrain, reason);
             else if (!isDrained && ExclusionOf(plan.State, task, spec) is null)

@@ -26,9 +26,11 @@ public static class DeploymentProgress
         statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, crashLoops))));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
-        // Within a stage, prefer a status with a reason. A migration of an earlier deployment must end before success.
+        // The worst stage wins. Within a stage, prefer a status that has a reason.
         var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
-        if (worst.Stage == RolloutStage.Ready && !revision.IsExternal // external: not recorded by a deployment
+        // A deployment succeeds only after earlier migration jobs have ended. This does not apply to an external
+        // revision, which no deployment has recorded.
+        if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
             && OneShots.EarlierMigration(context.State, revision) is { } migration)
             return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
         return new(
@@ -36,7 +38,7 @@ public static class DeploymentProgress
             statuses.Min(item => item.Status.WakeAt));
     }
 
-    /// <summary>The service lacks the deployed spec. After an automatic rollback, that is a failure.</summary>
+    /// <summary>The service no longer has the deployed spec. If it was rolled back, the deployment fails.</summary>
     private static RolloutStatus OfSupersededSpec(Service? service)
     {
         if (service is null || !Revisions.WasRolledBack(service))

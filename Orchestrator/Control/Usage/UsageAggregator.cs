@@ -15,7 +15,7 @@ public sealed class UsageAggregator
     private readonly Dictionary<NodeId, Entry> _nodes = [];
     private readonly TypicalUsage _serviceAverages = new();
     private TimeSpan? _averagedAt;
-    private object? _services;
+    private object? _checkedServices;
     private bool _hasAutoscaling;
 
     public UsageAggregator(StateSnapshot state) => ChoosePeriod(state);
@@ -58,8 +58,8 @@ public sealed class UsageAggregator
 
     private void ChoosePeriod(StateSnapshot state)
     {
-        if (!ReferenceEquals(_services, state.Services))
-            (_services, _hasAutoscaling) = (state.Services, UsagePeriods.HasAutoscaling(state));
+        if (!ReferenceEquals(_checkedServices, state.Services))
+            (_checkedServices, _hasAutoscaling) = (state.Services, UsagePeriods.HasAutoscaling(state));
         Period = UsagePeriods.Next(
             Period, state.Nodes.Count, state.UsageByNode.Values.Sum(usage => usage.Tasks), _hasAutoscaling);
     }
@@ -68,10 +68,10 @@ public sealed class UsageAggregator
     {
         var sums = new Dictionary<ServiceId, (double PerSecond, long InFlight)>();
         foreach (var entry in _nodes.Values)
-            foreach (var row in entry.Sample.Report.Requests)
+            foreach (var requests in entry.Sample.Report.Requests)
             {
-                var sum = sums.GetValueOrDefault(row.ServiceId);
-                sums[row.ServiceId] = (sum.PerSecond + row.PerSecond, sum.InFlight + row.InFlight);
+                var sum = sums.GetValueOrDefault(requests.ServiceId);
+                sums[requests.ServiceId] = (sum.PerSecond + requests.PerSecond, sum.InFlight + requests.InFlight);
             }
         return sums.ToDictionary(pair => pair.Key, pair => new RequestSample
         {
@@ -80,7 +80,8 @@ public sealed class UsageAggregator
         });
     }
 
-    /// <summary>Nodes that are down or predate 0.3 (no proxy) need no report: they would block scaling down.</summary>
+    /// <summary>Nodes that are down, or predate 0.3 and so have no proxy, count as having reported. Otherwise they
+    /// would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
         : node.IsDown || (node.Description.Abilities & (AgentAbilities.Gateway | AgentAbilities.UsageReports)) == 0;

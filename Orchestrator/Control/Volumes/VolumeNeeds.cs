@@ -6,11 +6,10 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Decides which volumes are in use, and so must not be deleted. A copy is a local volume on one node, with one row in
-/// the state. It is active if tasks may use it, bound if it is the only one that they use, stale once replaced, and
-/// held during a backup, restore or move. A slot is a replica's number. Pure; a part of <see cref="InUse"/>.
-/// </summary>
+/// <summary>Decides which volumes are <see cref="InUse"/>, and so must not be deleted. Pure.</summary>
+/// <remarks>A copy is the data of a local volume on one node, and has a record in the cluster state. Tasks use only
+/// active copies. A bound copy is the only active one, like a bound PersistentVolume. A copy becomes stale when another
+/// one replaces it, and is locked (Hold) during a backup, restore or move. A slot is a replica's number.</remarks>
 public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
     private readonly Dictionary<NodeId, ILookup<string, Service>> _byNode = [];
@@ -26,7 +25,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         select (mount.Name, use.Service)).DistinctBy(use => (use.Name, use.Service.Id))
         .ToLookup(use => use.Name, use => use.Service);
 
-    /// <summary>The slots that have data, by qualified service name. A copy records them as <c>db.1</c>.</summary>
+    /// <summary>The slots that have data, by qualified service name. They are stored as in <c>db.1</c>.</summary>
     private ILookup<string, int> RecordedSlots => field ??= (
         from copy in state.Volumes.Values
         from slot in copy.Slots
@@ -40,7 +39,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         ? ServicesByVolume[copy.Name].Where(service => copy.IsBound || NeedsPerNodeCopy(service, copy))
         : [];
 
-    /// <returns>why the copy must not be deleted; null if it may be</returns>
+    /// <returns>why the copy must not be deleted; null if it may be deleted</returns>
     public string? RefusalFor(Volume copy)
     {
         if (VolumeHolds.ReasonOf(copy) is { } hold)
@@ -59,17 +58,19 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     {
         if (PendingReports.IsAwaited(node))
             return PendingReports.WaitMessage(node);
-        var row = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
-        return row is { IsActive: true } or { Hold: not null } ? RefusalFor(row) : RefusalByName(node, engineName, row);
+        var stored = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
+        var isActiveOrLocked = stored is { IsActive: true } or { Hold: not null };
+        return isActiveOrLocked ? RefusalFor(stored!) : RefusalByName(node, engineName, stored);
     }
 
-    /// <summary>Without an active row, the node's report tells which volume this is, and whether it is newer.</summary>
-    private string? RefusalByName(Node node, string engineName, Volume? row)
+    /// <summary>Checks an engine volume that the cluster state lists as inactive, or not at all. The node's inventory
+    /// gives the volume's name in the cluster, and shows whether its data may be newer than the state.</summary>
+    private string? RefusalByName(Node node, string engineName, Volume? stored)
     {
         var reported = node.Description.Volumes?.Find(engineName);
-        var name = row?.Name ?? reported?.CopyOf ?? engineName;
+        var name = stored?.Name ?? reported?.CopyOf ?? engineName;
         var isManaged = reported is { Id.Length: > 0 } or { Identity: not null };
-        var mayBeNewerThanState = row is null ? isManaged : VolumeReference.To(row).HasBecomeCurrent(reported);
+        var mayBeNewerThanState = stored is null ? isManaged : VolumeReference.To(stored).HasBecomeCurrent(reported);
         if (CopiesOf(name).Any())
             return RefusalForInactive(name, mayBeNewerThanState);
         return ServicesByVolume[name].Concat(ServicesByVolumeOn(node)[name]).FirstOrDefault() is { } service
@@ -78,8 +79,8 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
             : null;
     }
 
-    /// <summary>While the current copy is unavailable, another one may be all that is left of the data.</summary>
-    /// <param name="mayBeNewerThanState">the copy may be newer than the state knows, as after a cluster restore</param>
+    /// <summary>While the active copy is unavailable, an inactive copy may have the only remaining data.</summary>
+    /// <param name="mayBeNewerThanState">true if the state may be outdated, as after a cluster restore</param>
     private string? RefusalForInactive(string name, bool mayBeNewerThanState)
     {
         var mayBeNewest = mayBeNewerThanState || CopiesOf(name).Any(copy => copy.IsActive && IsUnavailable(copy));
@@ -95,7 +96,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
         || Users.IsMissing(copy);
 
-    /// <summary>Scaling down gives up the highest slots. Scaling to 0 only stops a service, and keeps all.</summary>
+    /// <summary>Scaling down releases the highest slots. A service scaled to 0 keeps all slots with data.</summary>
     private IEnumerable<int> SlotsOf(Service service)
     {
         var mode = service.Spec.Mode;
@@ -115,16 +116,20 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
                 && task.Desired <= TaskState.Complete));
     }
 
-    /// <summary>Like <see cref="ServicesByVolume"/>, for node-dependent names, which have no state rows.</summary>
-    private ILookup<string, Service> ServicesByVolumeOn(Node node) => _byNode.GetValueOrDefault(node.Id)
-        ?? (_byNode[node.Id] = (
-        from use in specs
-        from mount in SpecReferences.VolumesOf(use.Spec)
-        where !VolumeMounts.IsNamed(mount)
-        from slot in VolumeMounts.IsPerSlot(mount) ? SlotsOf(use.Service) : [1]
-        let task = new ServiceTask { Id = new("next"), ServiceId = use.Service.Id, Revision = 0, Slot = slot }
-        select (Name: NameOf(mount, TemplateContext.Of(task, use.Spec, node)), use.Service))
-        .ToLookup(use => use.Name, use => use.Service));
+    /// <summary>The services by volume name, for names that depend on the node. The state has no such copies.</summary>
+    private ILookup<string, Service> ServicesByVolumeOn(Node node)
+    {
+        if (_byNode.TryGetValue(node.Id, out var cached))
+            return cached;
+        var uses =
+            from use in specs
+            from mount in SpecReferences.VolumesOf(use.Spec)
+            where !VolumeMounts.IsNamed(mount)
+            from slot in VolumeMounts.IsPerSlot(mount) ? SlotsOf(use.Service) : [1]
+            let task = new ServiceTask { Id = new("next"), ServiceId = use.Service.Id, Revision = 0, Slot = slot }
+            select (Name: NameOf(mount, TemplateContext.Of(task, use.Spec, node)), use.Service);
+        return _byNode[node.Id] = uses.ToLookup(use => use.Name, use => use.Service);
+    }
 
     private static string NameOf(Mount mount, TemplateContext context)
     {

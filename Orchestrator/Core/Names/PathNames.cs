@@ -45,7 +45,6 @@ public static class PathNames
 
     public static int DepthOf(string name) => name == ProjectRoot ? 0 : name.Count('/');
 
-    /// <summary>The path and the folders above it.</summary>
     public static IEnumerable<string> WithParents(string name)
     {
         for (var end = name.Length; end > 0; end = name.LastIndexOf('/', end - 1))

@@ -9,7 +9,6 @@ public readonly record struct PortRange(uint First, int Count)
 
     public uint Last => First + (uint)Count - 1;
 
-    /// <param name="example">a syntax example for the error message</param>
     /// <exception cref="FormatException">the text is not a valid port or range</exception>
     public static PortRange Parse(string text, string example)
     {

@@ -16,7 +16,6 @@ internal static class MountedDisks
     public static IEnumerable<MountedDisk> Of(IEnumerable<TaskRecord> tasks) =>
         Of(tasks, pid => ProcFiles.TryRead($"/proc/{pid}/mountinfo"));
 
-    /// <param name="readMounts">returns the mount table of a process</param>
     public static IEnumerable<MountedDisk> Of(IEnumerable<TaskRecord> tasks, Func<int, string> readMounts)
     {
         var devices = new HashSet<string>(StringComparer.Ordinal);

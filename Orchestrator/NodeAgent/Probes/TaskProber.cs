@@ -21,7 +21,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     /// <summary>Replaces <see cref="FastInterval"/> while requests may wait for a scale-up from zero.</summary>
     private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The delay before a changed failure reason is reported. Doubles: some contain timestamps.</summary>
+    /// <summary>Delays reporting a changed failure reason. It doubles, because reasons may hold timestamps.</summary>
     private static readonly TimeSpan ReasonDelay = TimeSpan.FromSeconds(30);
 
     private CancellationTokenSource _stop = new();
@@ -101,7 +101,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             kind.Read(labels) is { } probe ? PollAsync(kind, probe, run, ct) : Task.CompletedTask;
     }
 
-    /// <summary>A probe that cannot be run counts as a failure: an unconfirmed primary must get no writes.</summary>
+    /// <summary>A probe that cannot run counts as a failure, so that an unconfirmed primary gets no writes.</summary>
     private async Task PollRoleAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, run, ct);
@@ -156,9 +156,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         await AwaitInitialDelayAsync(probe, run, ct);
         var tracker = new HealthTracker(probe.Timing, run.StartedAt) { RequiredSuccesses = probe.Successes };
         var (last, unrunnableCount) = (new LastReport("", agent.Now, ReasonDelay), 0);
-        for (var probesAtOnce = kind == ServiceOptions.Readiness; ; probesAtOnce = false)
+        for (var skipsDelay = kind == ServiceOptions.Readiness; ; skipsDelay = false)
         {
-            if (!probesAtOnce)
+            if (!skipsDelay)
                 await LongDelay.DelayAsync(IntervalOf(kind, probe, tracker, run, agent.Now), agent.Clock, ct);
             var result = await run.Probe(probe);
             if (result.IsSuccess is not { } isSuccess)

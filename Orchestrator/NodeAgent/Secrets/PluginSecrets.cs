@@ -2,9 +2,9 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Secrets;
 
-/// <summary>One task's values of secrets with a driver, as files in memory that only the daemon reads.</summary>
-/// <remarks>They outlive the daemon. The first value stays: a plugin may return another one each time, but probes and
-/// the redaction of output need the one that the container has.</remarks>
+/// <summary>Stores the values that secret plugins return for one task, as in-memory files for the daemon.</summary>
+/// <remarks>Only the daemon reads them, and they survive its restart. A value is never replaced: a plugin may return a
+/// new one each time, but probes and output redaction need the value that the container received.</remarks>
 internal sealed record PluginSecrets(string Folder)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;

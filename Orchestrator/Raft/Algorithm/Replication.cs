@@ -1,6 +1,5 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Replicates the leader's log to its peers.</summary>
 internal sealed class Replication(RaftState state, ProgressTable table)
 {
     public SnapshotSender Snapshots { get; } = new(state, table);
@@ -69,9 +68,8 @@ internal sealed class Replication(RaftState state, ProgressTable table)
 
     private void SendEntries(ReplicationProgress progress, ulong round)
     {
-        var options = state.Options;
         var entries = state.Log.Slice(
-            progress.Next, state.Log.Last.Index, options.MaxAppendBytes, options.MaxAppendEntries);
+            progress.Next, state.Log.Last.Index, state.Options.MaxAppendBytes, state.Options.MaxAppendEntries);
         SendAppend(progress, entries, round);
         if (progress.State == ProgressState.Replicating)
             progress.AddInflight(entries[^1].Index, state.Log.CostBetween(entries[0].Index - 1, entries[^1].Index));

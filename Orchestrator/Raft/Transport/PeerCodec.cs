@@ -3,7 +3,6 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Converts between Raft messages and wire frames.</summary>
 internal static class PeerCodec
 {
     /// <summary>An upper bound for a frame's size without its payloads.</summary>

@@ -6,12 +6,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>
-/// Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace, by translating its stored Kubernetes
-/// objects into a stack before and after the command. Targets (objects that the command applies or deletes) are sent
-/// in full; other objects get only the difference between the two translations. Pure.
-/// </summary>
-/// <remarks>An origin is an object's <c>Kind/name</c>. A file is a secret or config.</remarks>
+/// <summary>Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored
+/// Kubernetes objects into a stack twice: as they are before the command, and as they are after it. Pure.</summary>
+/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full, and other objects get
+/// only the difference between the two translations. An origin is the <c>Kind/name</c> of the Kubernetes object from
+/// which a service, secret or config was translated. Secrets and configs are both called files.</remarks>
 internal sealed class ApplySteps
 {
     private readonly StackState _state;
@@ -22,7 +21,7 @@ internal sealed class ApplySteps
     private readonly Func<Manifest?, AppliedPlan> _translateWithout;
 
     /// <param name="deleted">the origins of the objects to delete</param>
-    /// <exception cref="ComposeException">the objects are invalid, or others need those that are deleted</exception>
+    /// <exception cref="ComposeException">an object is invalid, or needs an object that is being deleted</exception>
     public ApplySteps(
         string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
     {
@@ -31,7 +30,7 @@ internal sealed class ApplySteps
         var stored = StoredObject.In(state);
         var existing = ExistingObjects.In(ns, state, StackNames.Applied);
         _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
-        // Other commands have removed the services of these objects, which must not be created again.
+        // Another command has removed the services of these objects. They must not be created again.
         Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
         var kept = stored.Where(obj => !_targets.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
@@ -59,15 +58,15 @@ internal sealed class ApplySteps
             Ports = LimitUpdate(quota => quota.Ports),
         };
 
-    /// <summary>The warnings that earlier commands have not shown, and one per invalid stored object.</summary>
+    /// <summary>The warnings that this command introduces, and one warning per invalid stored object.</summary>
     public IEnumerable<ComposeProblem> NewWarnings(IEnumerable<ComposeFile> givenFiles)
     {
-        var known = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
+        var earlierCounts = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
         var given = givenFiles.ToHashSet();
         // If two objects have the same warning, the one in the given files counts as new.
         foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Location.Source)))
-            if (known.GetValueOrDefault(warning.Text) > 0)
-                known[warning.Text]--;
+            if (earlierCounts.GetValueOrDefault(warning.Text) > 0)
+                earlierCounts[warning.Text]--;
             else
                 yield return warning;
         foreach (var (_, error) in _after.Invalid.OrderBy(pair => pair.Key, StringComparer.Ordinal))
@@ -100,11 +99,11 @@ internal sealed class ApplySteps
             plan.Stack.Services.SelectMany(service => MountSourcesOf(service.Spec));
     }
 
-    /// <param name="state">with the secrets of <see cref="Plan"/> compared</param>
+    /// <param name="state">the result of <see cref="StackState.CompareSecretsAsync"/> for <see cref="Plan"/></param>
     public StackSteps Diff(StackState state)
     {
         var steps = StackSteps.Diff(Plan, state, prunes: false).WithPruning(_after.Stack, state);
-        // Pruning removes all that the new translation lacks. Keep only the removals that this command causes.
+        // Pruning removes everything that the new translation lacks. Keep only the removals that this command causes.
         return steps with
         {
             Removed = steps.Removed.RemoveAll(service => !IsTarget(service.Spec.Labels)
@@ -118,8 +117,8 @@ internal sealed class ApplySteps
         };
     }
 
-    /// <summary>The translation need not list the files of a stored Secret or ConfigMap, so only targets lose any. A
-    /// deleted object loses all, even one that stays in the translation because a workload refers to its key.</summary>
+    /// <summary>Prunes only the files of targets, because the translation may omit those of other stored Secrets and
+    /// ConfigMaps. All files of a deleted object are removed, even if a workload still refers to its keys.</summary>
     private ImmutableArray<TaskFileDto> FilesToRemove(
         ImmutableArray<TaskFileDto> pruned, IReadOnlyList<TaskFileDto> existing) =>
         [.. pruned.Where(file => IsTarget(file.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
@@ -154,18 +153,18 @@ internal sealed class ApplySteps
         if (IsTarget(service.Spec.Labels))
             return service;
         var before = _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == service.Spec.Name);
-        // A stored object alone creates nothing: a user with fewer permissions may have written it.
+        // Never create a service from a stored object alone: a user with fewer permissions may have written it.
         return before is not null && LiveService(service.Spec.Name) is { } live ? Merge(service, before, live) : null;
     }
 
-    /// <summary>A three-way merge of the translations' difference into the live spec; null if there is none.</summary>
+    /// <summary>Applies the translations' difference to the live spec (three-way merge); null if they match.</summary>
     private PlannedService? Merge(PlannedService service, PlannedService before, ServiceDto live)
     {
         // A job keeps its template, because a new one would run it again.
         var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
         var raisesMinimum = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
-        // An autoscaler that is a target is compared with the live service, not with the stored autoscaler.
+        // If the command applies the autoscaler, compare it with the live service instead of the stored autoscaler.
         var baseline = HasTargetAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
         if (!raisesMinimum && SpecMerge.AreSame(baseline, after))
             return null;
@@ -198,21 +197,21 @@ internal sealed class ApplySteps
         || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
         || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
 
-    /// <summary>The files of targets, and the other files that the services use, as external references.</summary>
+    /// <summary>Files of targets are sent in full. Other files that the services use are only referenced.</summary>
     private ImmutableArray<PlannedFile> FilesToSend(
         ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
-        Func<ServiceSpecDto, IEnumerable<string>> mounted, Func<ServiceSpecDto, string, bool> isUsed)
+        Func<ServiceSpecDto, IEnumerable<string>> mountedFilesOf, Func<ServiceSpecDto, string, bool> usesFile)
     {
-        // A merged spec may refer to files that no translation has.
+        // A spec that was merged with the live service may refer to files that are in neither translation.
         var references = services.SelectMany(
-            service => mounted(service.Spec), (service, name) => new PlannedFile(name, null, service.Location))
-                .ToList();
+            service => mountedFilesOf(service.Spec),
+            (service, name) => new PlannedFile(name, Request: null, service.Location)).ToList();
         var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
         var needed = planned.Where(file => IsTarget(file.Request?.Labels) || IsInUse(file.Name))
             .Select(file => IsTarget(file.Request?.Labels) ? file : file with { Request = null });
         return [.. needed.UnionBy(references, file => file.Name)];
 
-        bool IsInUse(string file) => names.Contains(file) || services.Any(service => isUsed(service.Spec, file));
+        bool IsInUse(string file) => names.Contains(file) || services.Any(service => usesFile(service.Spec, file));
     }
 
     private long? LimitUpdate(Func<QuotaDto, long?> read) =>

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>Checks that the daemon supports pods and newer options, whose fields older versions ignore.</summary>
 internal static class PodClient
 {
-    /// <summary>Checks the spec's newest feature, which implies the older ones. Without any, sends nothing.</summary>
+    /// <summary>Checks only the spec's newest feature. Sends no request if the spec uses no such feature.</summary>
     public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
         (NewestOptionOf(spec), PodFeatureOf(spec.TaskTemplate)) switch
         {
@@ -29,7 +29,7 @@ internal static class PodClient
                 ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
     }
 
-    /// <returns>no features before version 0.3, which lacks the route</returns>
+    /// <returns>an empty feature set for a daemon before version 0.3, which lacks the route</returns>
     public static async Task<FeaturesDto> GetFeaturesAsync(this ApiClient api, CancellationToken ct) =>
         await OptionalCall.TryAsync(
             () => api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct),

@@ -25,15 +25,16 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         }
     }
 
-    /// <summary>TLS is set per service and must agree per host, so it spreads to all backends sharing a host.</summary>
+    /// <summary>TLS is set per service, and services that share a host must agree, so TLS propagates.</summary>
     private static HashSet<Workload> BackendsWithTls(IngressRoute[] routes)
     {
         var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
-        var (secure, hosts) = (new HashSet<Workload>(), new HashSet<string> { AnyHost }); // "*" spreads nothing
+        var secure = new HashSet<Workload>();
+        var visitedHosts = new HashSet<string> { AnyHost }; // TLS does not propagate through the host "*"
         var pending = new Stack<IngressRoute>(routes.Where(route => route.HasTls));
         while (pending.TryPop(out var route))
             if (secure.Add(route.Backend))
-                foreach (var host in byBackend[route.Backend].Select(other => other.Host).Where(hosts.Add))
+                foreach (var host in byBackend[route.Backend].Select(other => other.Host).Where(visitedHosts.Add))
                     byHost[host].ToList().ForEach(pending.Push);
         return secure;
     }
@@ -76,7 +77,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var options = IngressAnnotations.Translate(ingress.Annotations, spec["ingressClassName"], files);
         var tls = spec["tls"].Items.Select(item => (Hosts: item["hosts"].Texts, Secrets: Certificate(item))).ToArray();
         var source = new ParsedIngress(ingress, options, tls);
-        // A rule without a host serves "*", which has no certificate, so it also serves the TLS hosts without a rule.
+        // A rule without a host serves "*", which has no certificate. It also serves each TLS host that has no rule.
         string[] ruleHosts = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
         string[] otherHosts = [.. tls.SelectMany(item => item.Hosts).Except(ruleHosts), AnyHost];
         if (tls.Length > 0 && ruleHosts.Length == 0 && otherHosts.Length == 1)

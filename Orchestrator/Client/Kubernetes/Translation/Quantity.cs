@@ -38,7 +38,6 @@ internal static class Quantity
         return value;
     }
 
-    /// <summary>A count, or a percentage of the total.</summary>
     public static long? IntOrPercent(Field field, long total, bool roundsUp, string? fallback = null)
     {
         if ((field.Text ?? fallback) is not { } text)

@@ -2,7 +2,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Reads a service's volume, bind and tmpfs mounts.</summary>
 internal sealed class ServiceMounts(Section service, Stack stack)
 {
     private const string Volumes = "volumes";

@@ -3,7 +3,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Published ports, in their short and their long form.</summary>
 internal static class ServicePorts
 {
     private const string Key = "ports";

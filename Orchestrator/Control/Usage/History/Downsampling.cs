@@ -2,42 +2,41 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Merges frames into one of a coarser resolution. A frame holds all rows of one time step.</summary>
+/// <summary>Merges the samples of consecutive time buckets into one bucket of a coarser resolution.</summary>
 public static class Downsampling
 {
-    /// <summary>
-    /// A k-way merge. A service or node has an even key for its usage; the next key holds a service's deployment and
-    /// scaling events (marks). Both are dropped if the last frame lacks the usage, so removed services do not pile up.
-    /// </summary>
-    /// <param name="frames">oldest first, each sorted by key</param>
-    /// <param name="merged">receives the rows, sorted by key</param>
-    public static void Merge(ReadOnlySpan<List<HistoryRow>> frames, List<HistoryRow> merged)
+    /// <summary>A k-way merge by series key. The usage of a service or node has an even key, and the following odd key
+    /// holds a service's deployment and scaling events. A series that has no usage sample in the newest bucket is
+    /// dropped together with its events, so that removed services do not accumulate.</summary>
+    /// <param name="buckets">the samples of each bucket, sorted by key; the oldest bucket comes first</param>
+    /// <param name="merged">receives the merged samples, sorted by key</param>
+    public static void Merge(ReadOnlySpan<List<HistoryRow>> buckets, List<HistoryRow> merged)
     {
         merged.Clear();
-        if (frames.IsEmpty)
+        if (buckets.IsEmpty)
             return;
-        Span<int> cursors = stackalloc int[frames.Length];
-        Span<HistoryRow> found = stackalloc HistoryRow[frames.Length];
-        foreach (var last in frames[^1])
+        Span<int> cursors = stackalloc int[buckets.Length];
+        Span<HistoryRow> found = stackalloc HistoryRow[buckets.Length];
+        foreach (var newest in buckets[^1])
         {
-            if (last.Key == HistoryRow.MarkKeyOf(last.Key))
-                continue; // marks are merged together with their usage row
-            for (var key = last.Key; key - last.Key <= 1; key++) // the usage key, then the key of its marks
+            if (newest.Key == HistoryRow.MarkKeyOf(newest.Key))
+                continue; // an event sample is merged after the usage sample of its service, in the loop below
+            for (var key = newest.Key; key - newest.Key <= 1; key++) // the usage key, then the event key
             {
                 var count = 0;
-                for (var i = 0; i < frames.Length; i++)
-                    if (Seek(CollectionsMarshal.AsSpan(frames[i]), ref cursors[i], key))
-                        found[count++] = frames[i][cursors[i]];
+                for (var i = 0; i < buckets.Length; i++)
+                    if (Seek(CollectionsMarshal.AsSpan(buckets[i]), ref cursors[i], key))
+                        found[count++] = buckets[i][cursors[i]];
                 if (count > 0 && merged.Count < UsageRecorder.MaxRows)
                     merged.Add(HistoryRow.Merge(found[..count]));
             }
         }
     }
 
-    private static bool Seek(ReadOnlySpan<HistoryRow> rows, ref int cursor, ulong key)
+    private static bool Seek(ReadOnlySpan<HistoryRow> samples, ref int cursor, ulong key)
     {
-        while (cursor < rows.Length && rows[cursor].Key < key)
+        while (cursor < samples.Length && samples[cursor].Key < key)
             cursor++;
-        return cursor < rows.Length && rows[cursor].Key == key;
+        return cursor < samples.Length && samples[cursor].Key == key;
     }
 }

@@ -12,7 +12,6 @@ public static class ManagerCount
         return count < Max ? null : TooMany(count);
     }
 
-    /// <param name="count">the current number of managers</param>
     public static string TooMany(int count) =>
         $"the cluster has {count} managers, and the limit is {Max} because each must write every change: 3, 5 or 7 "
         + "are recommended. Use this node as a worker, or demote another manager first";

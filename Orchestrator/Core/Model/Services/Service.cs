@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A service's spec and its system-managed state.</summary>
 [MessagePackObject]
 public sealed record Service : IStoreObject, INamespaced
 {

@@ -1,8 +1,8 @@
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>The keys and values of a B+ tree page, in key order.</summary>
-/// <remarks>A copy may share the keys (two thirds of the bytes) until it changes one. Most changes only replace a
-/// value, and the garbage collector moves each long-lived page of a large map twice.</remarks>
+/// <remarks>A copy may share the key array, which is two thirds of the bytes, until it changes a key. Most changes only
+/// replace a value, and new arrays are costly: the garbage collector moves each long-lived page twice.</remarks>
 internal struct Slots<TValue>(int capacity)
 {
     private SortKey[] _keys = new SortKey[capacity];
@@ -41,7 +41,7 @@ internal struct Slots<TValue>(int capacity)
         return ~low;
     }
 
-    /// <summary>The original must not change afterwards. One insertion needs no second copy of the values.</summary>
+    /// <summary>The original must not change afterwards. The copy's values have room for one insertion.</summary>
     public readonly Slots<TValue> Copy(bool sharesKeys)
     {
         var length = Math.Min(Count + 1, PageSize.MaxSlots);
@@ -99,7 +99,7 @@ internal struct Slots<TValue>(int capacity)
         return slice;
     }
 
-    /// <summary>Makes the keys writable. A copy usually changes only once, so it gets no spare capacity.</summary>
+    /// <summary>Unshares or grows the arrays. Unsharing adds no spare capacity: most copies change only once.</summary>
     private void Reserve(int count)
     {
         if (!_sharesKeys && count <= _keys.Length)
@@ -117,7 +117,7 @@ internal struct Slots<TValue>(int capacity)
         return copy;
     }
 
-    /// <summary>An array of structs needs no type check when an element is written.</summary>
+    /// <summary>Wraps a value, because writes to an array of structs need no covariance check.</summary>
     private struct Cell
     {
         public TValue Value;

@@ -45,10 +45,11 @@ public abstract class ActiveFirewall
         return [.. Allow([.. needed.Where(traffic => !Allows(traffic))]).Distinct()];
     }
 
-    /// <summary>If the source is unknown, a rule for any source counts: it may cover the next node to join.</summary>
+    /// <summary>If the source is unknown, a rule for any source counts, because it may cover the next node.</summary>
     private protected abstract bool Allows(Inbound traffic);
 
-    /// <summary>Opens TCP to all sources: that port authenticates its clients, and new nodes join through it.</summary>
+    /// <summary>The commands that unblock the traffic. The cluster's TCP port is opened to all sources, because it
+    /// authenticates its clients and new nodes join through it.</summary>
     private protected abstract IEnumerable<string> Allow(IReadOnlyList<Inbound> blocked);
 
     /// <summary>The interface of the most specific route to the source.</summary>

@@ -7,10 +7,9 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>
-/// Keeps Docker API requests from deleting volumes and images that the cluster needs, which one engine cannot know.
-/// A pin is a placeholder container: it never runs, but keeps <c>docker image prune</c> from removing its image.
-/// </summary>
+/// <summary>Keeps Docker API requests from deleting volumes and images that the cluster needs. An engine cannot know
+/// about that use. An image pin is a placeholder container that never runs, but keeps <c>docker image prune</c> from
+/// removing its image.</summary>
 internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 {
     private static readonly string ListPinsPath = "/containers/json?all=1&filters="
@@ -18,14 +17,14 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 
     public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
 
-    /// <returns>by name, why a volume must not be deleted</returns>
+    /// <returns>the reason why each volume must not be deleted, by volume name</returns>
     public async Task<IReadOnlyDictionary<string, string>> KeptVolumesAsync(
         IEnumerable<string> names, CancellationToken ct) => (await QueryUseAsync(RemovalOf(names), ct)).KeptVolumes;
 
     public async Task<UsedImageIndex> KeptImagesAsync(CancellationToken ct) =>
         new((await QueryUseAsync(new() { RemovesImages = true }, ct)).Images);
 
-    /// <summary>Maps each volume name to the engine volume with its current data, or to why it is unusable.</summary>
+    /// <summary>Resolves each name to the engine volume with its current data, or to an error message.</summary>
     public async Task<ImmutableArray<ResolvedVolume>> ResolveAsync(IEnumerable<string> names, CancellationToken ct) =>
         (await QueryUseAsync(new() { MountedVolumes = [.. WithoutAnonymous(names)] }, ct)).Mounts;
 
@@ -47,7 +46,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         await UnpinAsync(kept, [image], ct);
     }
 
-    /// <summary>Removes the pins of images that are no longer in use, without waiting for their node.</summary>
+    /// <summary>Removes the pins of unused images now, instead of waiting for the node's agent to do so.</summary>
     public async Task UnpinAsync(UsedImageIndex kept, IEnumerable<JsonNode> images, CancellationToken ct)
     {
         var unused = images.Where(image => kept.UseOf(image) is null).Select(image => image.Text("Id")).ToHashSet();
@@ -78,7 +77,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         var use = context.Manager is { } manager
             ? await ReadStateAsync(manager, request, ct)
             : await context.Node.ReadEngineUseAsync(request, ct);
-        // Null: no manager responded. Those of version 0.3 and earlier do not know this request.
+        // Null means that no manager responded. Managers of version 0.3 and earlier do not support this request.
         if (use is null && request.Removes)
             throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know what "
                 + "services need, and they are unreachable, locked or of an older version: try again later");

@@ -5,7 +5,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>Filters log lines by text, regular expression and end time.</summary>
 internal sealed class LogSearch(byte[] substring, Regex? regex, DateTimeOffset? end)
 {
     /// <returns>null if the request has no filter</returns>

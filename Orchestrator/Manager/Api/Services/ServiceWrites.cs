@@ -136,8 +136,7 @@ internal static class ServiceWrites
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct, bool isDeployment = false)
     {
-        var stored = Lookups.Service(manager.State, target.Name).Spec;
-        CheckUpdate(manager, spec, stored);
+        CheckUpdate(manager, spec, Lookups.Service(manager.State, target.Name).Spec);
         return CommitRevisionAsync(manager, target, (state, old) => WithNewSpec(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),

@@ -18,7 +18,7 @@ internal sealed class CanaryLoop(
     {
         if (await StepAsync(token))
             return new(TrafficPoll.Interval(store.Current));
-        // An update that waits for a job continues without a change of its service.
+        // An update that is waiting for a job resumes without a change to its service, so watch all changes.
         return FeatureIndex.WithCanary(store.Current).Any(CanaryAnalysis.Applies) ? new(OnChange: _ => true) : Idle;
     }, ct);
 

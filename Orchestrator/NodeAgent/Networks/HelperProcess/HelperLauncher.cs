@@ -1,6 +1,5 @@
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>Lets the daemon start, adopt, replace and stop the network helper.</summary>
 /// <param name="binary">path of this program</param>
 public sealed class HelperLauncher(HelperOptions options, string binary, TimeProvider time)
 {

@@ -11,7 +11,8 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
     private const int MaxNameLength = 253;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(50);
 
-    /// <remarks>A network also lists starting containers, but only one endpoint each, maybe not the used one.</remarks>
+    /// <remarks>Inspecting a network also finds the containers that are still starting. It is not enough by itself,
+    /// because it lists only one endpoint per container, which may not be the one in use.</remarks>
     public async Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct)
     {
         var networks = await NetworksAsync(ct);
@@ -66,7 +67,8 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
         return allStarted;
     }
 
-    /// <summary>The overlay driver failed its restart. A stopped one has no error; a new one is not "exited".</summary>
+    /// <summary>Whether the overlay driver made the container's automatic restart fail. A container that a user has
+    /// stopped has no error, and one that has never run is not "exited".</summary>
     private static bool FailedOnNetworkDriver(ContainerInspectResponse container) =>
         container.HostConfig?.RestartPolicy?.Name
             is RestartPolicyKind.Always or RestartPolicyKind.UnlessStopped or RestartPolicyKind.OnFailure

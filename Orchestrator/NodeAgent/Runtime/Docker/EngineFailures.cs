@@ -5,14 +5,13 @@ using Docker.DotNet;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Maps engine errors and timeouts to actionable failures.</summary>
 internal static class EngineFailures
 {
     private const int MaxMessageChars = 2000;
 
-    /// <summary>Not the task's fault: the engine has lost containerd (socket, gRPC status) or is shutting down, or the
-    /// network driver is starting (socket) or requests a retry.</summary>
-    private static readonly ImmutableArray<string> Transient =
+    /// <summary>Error texts of transient failures, which are not the task's fault: the engine has lost containerd or is
+    /// shutting down, or the network driver is starting or requests a retry.</summary>
+    private static readonly ImmutableArray<string> TransientMarkers =
     [
         "containerd.sock", "code = Unavailable", ": unavailable", "transport is closing", "is shutting down",
         "plugins/swarmnet.sock", "swarmnet: try again",
@@ -70,7 +69,7 @@ internal static class EngineFailures
         { StatusCode: HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests } =>
             RuntimeFailure.Unavailable,
         { StatusCode: >= HttpStatusCode.InternalServerError }
-            when Transient.Any(marker => message.Contains(marker, StringComparison.OrdinalIgnoreCase)) =>
+            when TransientMarkers.Any(marker => message.Contains(marker, StringComparison.OrdinalIgnoreCase)) =>
             RuntimeFailure.Unavailable,
         _ => RuntimeFailure.Rejected,
     };

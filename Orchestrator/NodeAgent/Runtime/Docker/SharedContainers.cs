@@ -29,5 +29,4 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
     }
 }
 
-/// <summary>A container whose network or volumes another container shares.</summary>
 internal sealed record SharedContainer(Dependency Dependency, string Id, IList<Engine.MountPoint> Mounts);

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode, bool NeedsGroup = false);
 
 /// <summary>Applies Kubernetes' fsGroup and the world-writable mode to the host directories of volumes.</summary>
-/// <remarks>It makes no engine call for a task that needs neither these nor a subpath.</remarks>
+/// <remarks>It makes no engine call for a task that needs no group, mode or subpath.</remarks>
 internal sealed class VolumeSetup(EngineClient client)
 {
     private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(50);
@@ -17,7 +17,7 @@ internal sealed class VolumeSetup(EngineClient client)
     public static bool IsNeeded(RuntimeTask task) => task.Container.Mounts.Any(mount => IsNeeded(task, mount));
 
     /// <summary>Runs before the container is created. Creates missing volumes, as the engine would.</summary>
-    /// <returns>the volumes to set up, except those of plugins or with driver options, which are not mounted</returns>
+    /// <returns>the volumes to set up; omits those with a plugin or driver options, which are not mounted yet</returns>
     /// <exception cref="RuntimeException">Rejected: a directory that must be changed is inaccessible</exception>
     public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
     {
@@ -61,7 +61,7 @@ internal sealed class VolumeSetup(EngineClient client)
     private static bool NeedsGroup(RuntimeTask task, Mount mount) =>
         task.Privileges.FsGroup is not null && !mount.ReadOnly;
 
-    /// <summary>Even a read-only mount gives an empty volume the image's owner, and so resets its group.</summary>
+    /// <summary>Mounting an empty volume, even read-only, copies the image's owner and resets the fsGroup.</summary>
     private static bool MustKeepGroup(RuntimeTask task, Mount mount, string directory)
     {
         var hasGroup = false;
@@ -70,7 +70,7 @@ internal sealed class VolumeSetup(EngineClient client)
         return hasGroup;
     }
 
-    /// <summary>The engine ignores the label for a volume that was created without it.</summary>
+    /// <summary>Checks the volume's own label, because the engine adds no label to an existing volume.</summary>
     private static bool NeedsMode(Mount mount, Engine.VolumeResponse volume)
     {
         var isNew = false;

@@ -3,29 +3,29 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Keeps a path that is too large or unreadable to upload as a bind mount, if a node has a copy.</summary>
+/// <summary>Falls back to a bind mount for a path that cannot be uploaded, if a node already has that path.</summary>
 /// <remarks>Version 0.3 did not upload relative bind mounts, so its scripts copy a project to the nodes.</remarks>
 internal static class SyncedPaths
 {
     /// <param name="uses">the stack's mounts of paths that are relative to the Compose file</param>
     /// <param name="rejected">the paths that are too large or unreadable</param>
-    /// <returns>the mounts that stay bind mounts; empty unless that avoids every rejection</returns>
+    /// <returns>the mounts that stay bind mounts; empty if the fallback is not possible</returns>
     public static async Task<List<PathUse>> FindAsync(
         Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> rejected, CancellationToken ct)
     {
-        // A parent of a rejected path stays a bind mount too, and so does everything in that parent.
-        var nested = uses.FindAll(use => rejected.Exists(root => PathNames.Overlap(root.Name, use.Name)));
-        var staying = uses.FindAll(use => nested.Exists(other => PathNames.Overlap(other.Name, use.Name)));
+        // A mounted parent of a rejected path stays a bind mount too, and so does every mount inside that parent.
+        var overlapping = uses.FindAll(use => rejected.Exists(root => PathNames.Overlap(root.Name, use.Name)));
+        var bindMounts = uses.FindAll(use => overlapping.Exists(other => PathNames.Overlap(other.Name, use.Name)));
         // A bind mount would hide the data in an existing volume.
-        if (staying.Count == 0 || deployed.OverlappingVolumePaths([.. staying.Select(use => use.Name)]).Count > 0)
+        if (bindMounts.Count == 0 || deployed.OverlappingVolumePaths([.. bindMounts.Select(use => use.Name)]).Count > 0)
             return [];
-        var sources = staying.Where(use => rejected.Exists(root => root.Name == use.Name)).Select(use => use.Source);
+        var sources = bindMounts.Where(use => rejected.Exists(root => root.Name == use.Name)).Select(use => use.Source);
         var nodes = (await run.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
         if (nodes.Count == 0)
             return [];
         foreach (var root in rejected)
             run.Error.WriteLine($"Warning: {root.Name} is not uploaded: {root.Tree.Problem}. Tasks mount the copy on "
                 + $"their node instead. These nodes have one: {string.Join(", ", nodes)}");
-        return staying;
+        return bindMounts;
     }
 }
