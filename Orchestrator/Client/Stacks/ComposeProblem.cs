@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Stacks;
 
-/// <summary>A file that was read.</summary>
 /// <param name="Path">absolute</param>
 /// <param name="Name">as shown in messages</param>
 /// <param name="Folder">where its relative paths start</param>

@@ -13,7 +13,7 @@ internal sealed class SlidingMaximum(TimeSpan window)
         _values.Add((now, value));
     }
 
-    /// <summary>Call it after adding a value for the same moment. Those values always count.</summary>
+    /// <summary>Call <see cref="Add"/> with the same time first. Values of that time never count as expired.</summary>
     public int At(DateTimeOffset now)
     {
         while (_values[0].At < now && now - _values[0].At >= window)

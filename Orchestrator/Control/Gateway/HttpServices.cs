@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Derives the proxy's view of a service from its options. Pure.</summary>
-/// <remarks>A scope is a host and path with its own options. A hold queues requests until a task is ready.</remarks>
+/// <remarks>A route scope is a host and path with its own options.</remarks>
 public static class HttpServices
 {
     /// <returns>null if no proxy sends requests to the service</returns>
@@ -39,7 +39,7 @@ public static class HttpServices
             IsAuthServer = isAuthServer,
             Split = CanarySplit.Of(state, service),
             LogsRequests = HttpOptions.AccessLog.Of(spec),
-            Hold = ActivationOptions.HoldPolicyOf(spec, PlannedOutages.Interrupts(state, service)),
+            Hold = ActivationOptions.HoldPolicyOf(spec, PlannedOutages.Interrupts(state, service)), // request queueing
         };
     }
 
@@ -62,7 +62,7 @@ public static class HttpServices
         }
     }
 
-    /// <returns>empty if version 0.3 or earlier, which lacks these options, has stored an invalid label</returns>
+    /// <returns>empty if a label is invalid, which version 0.3 or earlier may have stored without validation</returns>
     private static ImmutableArray<RouteScope> ScopesOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
@@ -78,7 +78,7 @@ public static class HttpServices
         ];
     }
 
-    /// <param name="spec">with the labels of one scope</param>
+    /// <param name="spec">the service's spec, or a copy with the labels of one route scope</param>
     private static GatewayPolicy PolicyOf(StateSnapshot state, Service service, ServiceSpec spec) => new()
     {
         RedirectsToHttps = GatewayOptions.HttpsRedirect.Of(spec),

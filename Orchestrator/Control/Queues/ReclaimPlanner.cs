@@ -8,17 +8,17 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Chooses the tasks to preempt so that a pending task (the claimant) gets its fair share.</summary>
 /// <remarks>
-/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is Kueue's weighted share: its share of
-/// the cluster divided by its weight. A queue that loses tasks (a donor) must keep its guaranteed amount and a minimum
-/// level in some resource that each victim reserves. The victim's replacement then exceeds both, so it cannot preempt
-/// in return.
+/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is its share of the cluster divided by
+/// its weight. A donor is a queue whose tasks (the victims) are preempted. For each victim, the donor must keep its
+/// guaranteed amount and a minimum level in at least one resource that the victim reserves. The victim's replacement
+/// would take the donor above both, so it cannot preempt the claimant in return.
 /// </remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
-    /// <summary>The level that donors must keep: a fair share, and no less than the claimant's queue gets.</summary>
+    /// <summary>The level that donors must keep: the fair level, or the claimant's new level if higher.</summary>
     /// <returns>0 for a task within its guarantee; null if it may not reclaim, or no queue has a surplus</returns>
     public double? MinDonorLevelFor(Claimant claimant)
     {
@@ -32,28 +32,28 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         return shares.All.Any(other => other != queue && other.HasSurplus(minLevel)) ? minLevel : null;
     }
 
-    /// <summary>Prefers no victims, then victims from the queues with the highest shares, then the fewest.</summary>
+    /// <summary>Prefers a plan without victims, then donors with the highest levels, then fewer victims.</summary>
     public EvictionPlan? Plan(Claimant claimant, List<Candidate> nodes, double minLevel)
     {
         foreach (var node in nodes)
             if (preemptions.PlanWithoutVictims(claimant.Group, node) is { } free)
                 return free;
-        var donors = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(minLevel))
+        var donorLevels = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(minLevel))
             .ToDictionary(queue => queue, queue => queue.RetainedLevel());
-        return nodes.Select(node => PlanOn(node, claimant, donors, minLevel)).OfType<EvictionPlan>().Take(MaxPlans)
-            .OrderByDescending(plan => plan.Victims.Min(victim => donors[QueueOf(victim)])).ThenBy(plan => plan)
+        return nodes.Select(node => PlanOn(node, claimant, donorLevels, minLevel)).OfType<EvictionPlan>().Take(MaxPlans)
+            .OrderByDescending(plan => plan.Victims.Min(victim => donorLevels[QueueOf(victim)])).ThenBy(plan => plan)
             .FirstOrDefault();
     }
 
-    /// <summary>Adds victims greedily, highest share first, until the task fits. Then drops redundant ones.</summary>
+    /// <summary>Adds victims, highest donor level first, until the task fits. Then drops redundant victims.</summary>
     private EvictionPlan? PlanOn(
-        Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double minLevel)
+        Candidate node, Claimant claimant, Dictionary<QueueShare, double> donorLevels, double minLevel)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
         var initial = preemptions.UsageBeforeVictims(claimant.Preemptor, node);
         var (chosen, usageLeft) = (new List<Occupant[]>(), initial);
-        foreach (var occupant in occupants.Where(item => donors.ContainsKey(QueueOf(item)))
-            .OrderByDescending(item => donors[QueueOf(item)]))
+        foreach (var occupant in occupants.Where(item => donorLevels.ContainsKey(QueueOf(item)))
+            .OrderByDescending(item => donorLevels[QueueOf(item)]))
         {
             if (Fits(usageLeft))
                 break;
@@ -62,23 +62,24 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
                 || !CanSpare([.. chosen, victims], minLevel))
                 continue;
             chosen.Add(victims);
-            usageLeft = Without(chosen);
+            usageLeft = UsageWithout(chosen);
         }
         if (chosen.Count == 0 || !Fits(usageLeft))
             return null;
-        for (var at = chosen.Count - 1; at >= 0 && chosen.Count > 1; at--)
-            if (Fits(Without(chosen.Where(victims => victims != chosen[at]))))
-                chosen.RemoveAt(at);
-        return new EvictionPlan(node, [.. TasksOf(chosen)], Without(chosen));
+        for (var i = chosen.Count - 1; i >= 0 && chosen.Count > 1; i--)
+            if (Fits(UsageWithout(chosen.Where(victims => victims != chosen[i]))))
+                chosen.RemoveAt(i);
+        return new EvictionPlan(node, [.. TasksOf(chosen)], UsageWithout(chosen));
 
         bool Fits(NodeUsage usage) => Preemptions.FitsWith(usage, claimant.Group, node);
 
-        NodeUsage Without(IEnumerable<Occupant[]> victimSets) =>
+        NodeUsage UsageWithout(IEnumerable<Occupant[]> victimSets) =>
             TasksOf(victimSets).Aggregate(initial, (usage, victim) => victim.SubtractFrom(usage));
     }
 
     /// <summary>The tasks that are preempted together: the target and those that use its network or volumes.</summary>
-    /// <returns>null if one of them must stay, or the target is stopping or uses another task's</returns>
+    /// <returns>null if any of them is pinned to the node, or if the target is already stopping or itself uses another
+    /// task's network or volumes</returns>
     private Occupant[]? VictimSetOf(Occupant target, ImmutableArray<Occupant> occupants)
     {
         if (target.IsStopping || target.Task.Eviction is not null || target.Task.Grant is { Shared.IsEmpty: false })
@@ -111,18 +112,18 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         });
     }
 
-    /// <summary>Whether the queue of the last set can spare all of its victims. Other queues are unaffected.</summary>
+    /// <summary>Whether the donor of the last victim set can spare all of its victims, in any of the sets.</summary>
     private bool CanSpare(Occupant[][] victimSets, double minLevel)
     {
         var queue = QueueOf(victimSets[^1][0]);
-        Occupant[][] own = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
-        var lost = TasksOf(own).SelectMany(victim => Demand.Of(victim.Spec))
+        Occupant[][] donorSets = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
+        var lost = TasksOf(donorSets).SelectMany(victim => Demand.Of(victim.Spec))
             .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
-        return own.All(victims => victims.SelectMany(victim => Demand.Of(victim.Spec))
+        return donorSets.All(victims => victims.SelectMany(victim => Demand.Of(victim.Spec))
             .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], minLevel)));
     }
 
-    /// <summary>A task that uses the network or volumes of two others is in both sets.</summary>
+    /// <summary>Removes duplicates: a task that uses the network or volumes of two others is in two sets.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> victimSets) =>
         victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Task.Id);
 

@@ -27,7 +27,7 @@ public enum WakeEvents
     /// <summary>A node gains networking or encryption support, or a node without it goes away.</summary>
     NodeNetworks = 64,
 
-    /// <summary>A volume changed, or a node or setting that decides whether a task waits for its volume.</summary>
+    /// <summary>A volume changes, or a node or setting changes that affects whether tasks wait for volumes.</summary>
     Volumes = 128,
 
     /// <summary>Any other change to a queue's share, or to the capacity that is set aside for its tasks.</summary>

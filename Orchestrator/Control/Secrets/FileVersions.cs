@@ -20,8 +20,8 @@ public static class FileVersions
             && other.Name.Equals(file.Name, StringComparison.OrdinalIgnoreCase))
             .OrderByDescending(other => other.Number);
 
-    /// <summary>Creates a version under the same name, and updates each service that has not pinned one.</summary>
-    /// <param name="next">a copy with a new ID and the changes applied</param>
+    /// <summary>Creates a new version, and updates each service that is not pinned to an older version.</summary>
+    /// <param name="next">the new version: a copy of the current one, with a new ID and the changes applied</param>
     public static ImmutableArray<Change> RotationChanges(
         StateSnapshot state, TaskFile current, TaskFile next, DateTimeOffset now)
     {
@@ -59,8 +59,8 @@ public static class FileVersions
     public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> deleted) => Expired(
         state, deleted.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(use => use.Id), deleted);
 
-    /// <param name="released">the versions that the deleted revisions name</param>
-    /// <param name="deleted">revisions of services or stacks</param>
+    /// <param name="released">the file versions that the deleted revisions referenced</param>
+    /// <param name="deleted">the deleted revisions of services or stacks</param>
     public static IEnumerable<Change> Expired(
         StateSnapshot state, IEnumerable<FileId> released, IEnumerable<IStoreObject> deleted) => DeleteUnused(
         state,

@@ -9,7 +9,6 @@ namespace Orchestrator.Control.Services;
 /// <param name="RetryAt">when <see cref="Newest"/> may start; null if there is no replacement</param>
 public sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Failures, DateTimeOffset? RetryAt)
 {
-    /// <summary>Most failures first.</summary>
     public static IReadOnlyList<FailingSlot> Of(StateSnapshot state, ServiceId service, DateTimeOffset now) =>
     [
         .. state.TasksOf(service).Values.Select(task => Of(state, task, now)).OfType<FailingSlot>()

@@ -50,7 +50,8 @@ public static class StartGate
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 
-    /// <summary>After a reboot, a service would use up its limited restarts while its database recovers.</summary>
+    /// <summary>Delays a restart while a dependency, such as a database, is starting after a reboot. Otherwise a
+    /// service with limited restart attempts would use them up.</summary>
     private static string? ReasonToDelayRestart(StateSnapshot state, Service service)
     {
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
@@ -69,7 +70,7 @@ public static class StartGate
         return null;
     }
 
-    /// <summary>False for a task that is stuck or keeps crashing: its dependents may work without it.</summary>
+    /// <summary>False for a stuck or crash-looping task. Its dependents do not wait, as they may work alone.</summary>
     private static bool IsAboutToServe(StateSnapshot state, ServiceTask task)
     {
         if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
@@ -79,13 +80,13 @@ public static class StartGate
         return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
     }
 
-    /// <summary>False for jobs and migrations. Tasks of version 0.1 have no start time, only a state.</summary>
+    /// <summary>Always false for jobs and migrations. Checks the state too: version 0.1 stored no start time.</summary>
     private static bool HasRunBefore(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
         && !ActsAsJob(state, service) && !OneShots.IsMigration(state, service);
 
-    /// <summary>Excludes a pause after canary tasks, which may last for days and replaces no further task.</summary>
+    /// <summary>False for an update paused after its canaries: it replaces no tasks, and may wait for days.</summary>
     private static bool HasUnfinishedUpdate(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
@@ -95,7 +96,7 @@ public static class StartGate
         && service.UpdateStatus is { IsInProgress: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
 
-    /// <summary>A pod may crash or stay in an init container until the hook has run, so both count as begun.</summary>
+    /// <summary>Readiness is not required: a pod may crash or stay in an init container until the hook runs.</summary>
     private static bool HasRolloutBegun(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;

@@ -1,11 +1,11 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Switches tasks from an old copy (a named volume's data on one node) to the one that a move or restore has
-/// filled. The old copy becomes stale: kept, but not mounted. A hold is the operation's lock on a copy. Pure.</summary>
+/// <summary>The cutover at the end of a volume move or restore. A copy is a named volume's data on one node. Tasks use
+/// the new (active) copy afterwards. The old copy becomes stale: it is kept, but not mounted. Pure.</summary>
 internal static class VolumeSwitch
 {
-    /// <summary>Adds an incomplete copy, under a name that is free in the node's Docker engine, where the caller must
-    /// create it. No task uses or adopts it, and <see cref="VolumeHolds.Release"/> deletes it.</summary>
+    /// <summary>Adds a locked, incomplete copy under a name that is free in the node's Docker engine. The caller must
+    /// create that volume. No task uses or adopts the copy, and <see cref="VolumeHolds.Release"/> deletes it.</summary>
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeHold hold)
     {
@@ -19,16 +19,16 @@ internal static class VolumeSwitch
         return draft.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
     }
 
-    /// <summary>Activates the filled copy in place of others, whose data ID (lineage) it inherits, and releases all
-    /// their holds. Their tasks must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.</summary>
-    /// <param name="replaced">the copies whose slots it takes over; an active copy on its own node is added</param>
+    /// <summary>Activates the target copy, which inherits the slots and data ID of the old copies, and unlocks them
+    /// all. The old copies' tasks must have been stopped by <see cref="VolumeHolds.Stop"/>, and have ended.</summary>
+    /// <param name="replaced">the old copies; an active copy on the target's node is replaced too</param>
     public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)
     {
         var old = replaced.Append(draft.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
             .DistinctBy(copy => copy.Key).ToArray();
         foreach (var copy in old)
             draft.Put(copy with { IsStale = true, Slots = [], Hold = null });
-        // Bound: all tasks that mount the name run on this node, as with a local PersistentVolume.
+        // A bound copy pins all tasks that mount the volume to its node, like a local PersistentVolume.
         var isBound = old.Any(copy => copy.IsBound)
             || (old.Length == 0 && !draft.CopiesOf(target.Name).Any(copy => copy.IsActive));
         return draft.Put(target with

@@ -30,8 +30,9 @@ public static class PrivateImages
         return owner.Length == 0 || repository.Contains('/', StringComparison.Ordinal) ? null : owner;
     }
 
-    /// <summary>A private image may reuse layers of its namespace and of shared images; a shared one, any.</summary>
-    /// <param name="names">those of the image whose layers would be reused; <c>&lt;none&gt;</c> does not count</param>
+    /// <summary>Private images may reuse layers only from their namespace and from shared images. Shared
+    /// images may reuse any layer.</summary>
+    /// <param name="names">the names of the image that has the layers; <c>&lt;none&gt;</c> is ignored</param>
     public static bool MayReuseLayers(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
         || names.Any(name => !name.StartsWith('<') && (OwnerOf(name) ?? owner) == owner);
 

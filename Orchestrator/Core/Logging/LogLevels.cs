@@ -17,7 +17,6 @@ public sealed class LogLevels
         "plugins", "runtime",
     ];
 
-    /// <summary>The area <c>hosting</c> also covers these categories.</summary>
     private static readonly ImmutableArray<string> HostingModules =
         ["Configuration", "Diagnostics", "Infrastructure", "NodeMembership", "Recovery", "Roles", "WebUi"];
 

@@ -2,7 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>The smaller of a disk share and a size, as a share alone wastes large disks. Default: disabled.</summary>
+/// <summary>The smaller of a percentage of the disk and a size, because a percentage alone wastes space on large disks.
+/// The default value disables the threshold.</summary>
 public readonly record struct FreeSpaceThreshold(double Percent, long Bytes)
 {
     public long BytesOf(long total) => Math.Min(Bytes, (long)(total * Percent / 100));

@@ -84,7 +84,6 @@ internal static class WebServer
             }
         });
 
-    /// <param name="errorPrefix">the prefix of the error message, such as <c>--ui-addr: cannot …</c></param>
     /// <exception cref="OptionException">listening failed; the application has been disposed</exception>
     public static async Task StartAsync(this WebApplication application, string errorPrefix)
     {

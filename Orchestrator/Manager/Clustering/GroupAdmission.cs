@@ -100,7 +100,7 @@ internal sealed partial class GroupAdmission(
             + " or a newer one, and try again";
     }
 
-    /// <summary>A non-voter is only a join attempt: the node that now responds at its address replaces it.</summary>
+    /// <summary>Other members at the address. Non-voters are unfinished joins, which the new member replaces.</summary>
     private static IEnumerable<Member> AtSameAddress(Member joining, Membership members) =>
         members.Members.Where(other => other.Address == joining.Address && other.Node != joining.Node);
 

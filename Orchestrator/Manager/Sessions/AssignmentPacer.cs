@@ -15,7 +15,8 @@ internal sealed class AssignmentPacer(TimeProvider time)
     public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(15);
 
     /// <summary>After this time without a new task, waiting would not fill the messages any further.</summary>
-    /// <remarks>Must exceed the placement gaps of an overloaded leader, or unbatched messages keep it so.</remarks>
+    /// <remarks>Must exceed an overloaded leader's gaps between placements, or unbatched messages would prolong the
+    /// overload.</remarks>
     public static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(4);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);

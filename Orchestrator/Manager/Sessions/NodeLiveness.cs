@@ -11,8 +11,7 @@ namespace Orchestrator.Manager.Sessions;
 internal sealed record LivenessResult(
     ImmutableArray<NodeId> Suspects, ImmutableArray<NodeId> Lost, ImmutableArray<NodeId> Fenced);
 
-/// <summary>A node's last heartbeat.</summary>
-/// <param name="HasClosed">the host has closed the session since: the daemon has stopped, but the host is up</param>
+/// <param name="HasClosed">the host closed its session afterwards: the daemon has stopped, but the host is up</param>
 internal readonly record struct LastHeartbeat(DateTimeOffset At, bool HasClosed = false);
 
 /// <summary>The last heartbeat of each node, by node ID. Empty when the leadership begins.</summary>
@@ -47,14 +46,16 @@ internal static class NodeLiveness
     /// </summary>
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
 
-    /// <summary>Added for the manager's own node: its host is up, so only a lasting agent failure counts.</summary>
+    /// <summary>Extends the timeout of this manager's own node. Its host is evidently up, so only a lasting
+    /// agent failure should mark it as down.</summary>
     private static readonly TimeSpan LocalNodeGrace = TimeSpan.FromMinutes(5);
 
     /// <summary>Restarts or extends the timeouts if missing heartbeats may be this manager's fault.</summary>
     public static HeartbeatLog ExtendTimeouts(StateSnapshot state, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         var timeout = state.HeartbeatTimeouts.Heartbeat * OverduePeriods;
-        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace; // e.g. if busy
+        // A new leader may be too busy to receive any heartbeat at first.
+        var awaitsFirstHeartbeat = heartbeats.LastSeen.Count == 0 && now < heartbeats.StartedAt + Grace;
         // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
         var isSlow = heartbeats.LastSeen.TryGetValue(heartbeats.LocalNodeId, out var own)
             && own.At + timeout <= now && now < own.At + Grace;
@@ -64,8 +65,8 @@ internal static class NodeLiveness
     }
 
     /// <summary>
-    /// Assumes a partition when several nodes time out together and at most one is left. This affects only a single
-    /// manager: one of several would lose leadership. When a second node responds again, all timeouts restart.
+    /// Assumes a partition when several nodes time out together and at most one responds. This matters only with one
+    /// manager, as a partitioned leader otherwise steps down. When a second node responds again, all timeouts restart.
     /// </summary>
     private static HeartbeatLog DetectPartition(
         StateSnapshot state, HeartbeatLog heartbeats, TimeSpan timeout, DateTimeOffset now)
@@ -102,8 +103,8 @@ internal static class NodeLiveness
     }
 
     /// <summary>
-    /// A node runs exclusive (at-most-once) tasks under a lease, which it may have renewed until its last heartbeat to
-    /// any leader. It is fenced once that lease and the longest stop grace period of these tasks have elapsed.
+    /// A node runs exclusive (at-most-once) tasks under a lease, which any heartbeat to any leader may have renewed.
+    /// The node is fenced once that lease and the longest stop grace period of these tasks have elapsed.
     /// </summary>
     public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
@@ -206,7 +207,7 @@ internal sealed partial class LivenessLoop(
             await _nodesChanged.WaitAsync(pause, ct);
         else
             await Task.Delay(pause, context.Time, ct);
-        // A single node's wait may end early, and so hide a stall since another node joined.
+        // The long wait ends early when a second node joins, so the lag below would not reveal a stall since that join.
         if (wasSingleNode && !IsSingleNode)
             heartbeats = heartbeats with { ResumedAt = sessions.Now };
         var (due, wokeAt) = (lastCheck + pause, sessions.Now);

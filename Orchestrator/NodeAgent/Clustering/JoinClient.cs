@@ -78,7 +78,6 @@ public sealed class JoinClient(TimeProvider clock)
             ClusterPaths.Attach, manager, identity, RecordSerializer.Serialize(request),
             static reply => RecordSerializer.Deserialize<AssignedNetwork>(reply), ct);
 
-    /// <summary>Releases a standalone container's address.</summary>
     public Task<byte[]> DetachAsync(
         string manager, LiveIdentity identity, DetachRequest request, CancellationToken ct) =>
         CallAsync(ClusterPaths.Detach, manager, identity, RecordSerializer.Serialize(request), ct);

@@ -11,10 +11,10 @@ internal sealed class ReplacedLibraries(TimeProvider time)
 
     private long? _checkedAt;
 
-    /// <summary>The files for which a proxy was last replaced, so that a false positive causes no loop.</summary>
+    /// <summary>The file stamps that last caused a proxy restart. Prevents a restart loop on false positives.</summary>
     private string _handled = "";
 
-    /// <returns>true once for each update</returns>
+    /// <returns>true if the process maps a replaced library, but only once for each package update</returns>
     public bool AreUsedBy(int pid)
     {
         if (_checkedAt is { } last && time.GetElapsedTime(last) < Interval)

@@ -12,8 +12,8 @@ namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
 /// This host's data plane, like kube-proxy plus a CNI plugin. It programs the kernel from the agent's tasks and from
-/// the "view", its copy of the cluster's network state. Managers update the view with numbered "sets", each a full sync
-/// or a delta. The configuration keeps working while the daemon is down.
+/// the view, its cache of the cluster's network state. Managers send numbered updates (<see cref="NetworkSet"/>), each
+/// a full sync or a delta. The configuration keeps working while the daemon is down.
 /// </summary>
 /// <remarks>
 /// It runs four loops. The apply loop programs routes; connections depend on it, so it never waits for the disk or a
@@ -25,10 +25,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Batches changes, except those that a task is waiting for.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>DNS fails without its helper process, and checking the process only takes three file lookups.</summary>
+    /// <summary>Short, because DNS fails without its helper process, and a check costs three file lookups.</summary>
     private static readonly TimeSpan HelperPoll = TimeSpan.FromSeconds(2);
 
-    /// <summary>Without a session for this long, the managers count as lost. It outlasts an election.</summary>
+    /// <summary>After this long without a session, the managers count as unreachable. It is longer than a leader
+    /// election.</summary>
     private static readonly TimeSpan ManagerTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
@@ -63,7 +64,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
     private volatile string _joinError = "";
 
-    /// <summary>Each full sync restarts the set numbering, so a number is only valid with this count.</summary>
+    /// <summary>Each full sync restarts the update numbers, so a number is valid only with this count.</summary>
     private int _fullSyncs;
 
     public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
@@ -167,8 +168,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         await Task.WhenAll([.. loops, _activationRequests.WaitForEndAsync()]);
     }
 
-    /// <summary>Waits until <see cref="RunAsync"/> has put the host's stored key into <see cref="Description"/>. An
-    /// earlier session would report no key, and traffic would be unencrypted until the next report.</summary>
+    /// <summary>Waits until <see cref="RunAsync"/> has put the stored WireGuard key into <see cref="Description"/>. A
+    /// session opened earlier would report no key, and traffic would be unencrypted until the next report.</summary>
     public async Task WaitForKeyAsync(CancellationToken ct)
     {
         if (new Tunnel(_programs, _settings).HasKey)
@@ -213,8 +214,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 ?? throw new NetworkException($"'{text}' is not a valid network attachment")),
         ];
         await connector.JoinAsync(task, pid, joins, ct);
-        var routed = Desired.View.Tasks.GetValueOrDefault(task.Value);
-        if (routed is not { Nameservers.IsEmpty: true }
+        if (Desired.View.Tasks.GetValueOrDefault(task.Value) is not { Nameservers.IsEmpty: true }
             && joins.FirstOrDefault(join => join.HasDefaultRoute) is { } main)
             WrapDiskErrors(() => _dnsClients.Add(task.Value, main.Address, pid));
     }
@@ -282,7 +282,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _maintenanceLock.Dispose();
     }
 
-    /// <summary>A task may resume before any manager has reached this daemon. The router outlives a daemon.</summary>
+    /// <summary>Uses the router of an earlier daemon: a task may resume before any manager is reached.</summary>
     private async Task<Connector> FindConnectorAsync(CancellationToken ct)
     {
         var router = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
@@ -441,7 +441,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    /// <summary>A reboot loses the router, and managers may stay unreachable, so the saved view is applied.</summary>
+    /// <summary>Applies the saved view, because a reboot deletes the router and managers may be unreachable.</summary>
     /// <returns>why this host cannot run networks; empty on success</returns>
     private async Task<string> TryInitializeAsync(CancellationToken ct)
     {
@@ -453,7 +453,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         return "";
     }
 
-    /// <param name="repairs">also use it if the router exists, but it or the host's rules are broken</param>
+    /// <param name="repairs">also use the saved view if the existing router or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
         if (Desired.View.Self != 0 || _viewFile.Load() is not { } view) // Self, the node's number, is 0 without a view
@@ -590,7 +590,6 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         return path;
     }
 
-    /// <exception cref="NetworkException">the disk is full or not writable</exception>
     private static void WrapDiskErrors(Action action)
     {
         try
@@ -606,7 +605,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private string ResolvConfPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
     /// <summary>A desired state whose routes have been applied.</summary>
-    /// <param name="Acknowledgeable">the last fully applied set, with <see cref="_fullSyncs"/> at that time</param>
+    /// <param name="Acknowledgeable">the last fully applied update, with <see cref="_fullSyncs"/> at that time</param>
     private sealed record RoutedState(NetworkIntent Desired, (ulong Number, int Count)? Acknowledgeable);
 
     /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>

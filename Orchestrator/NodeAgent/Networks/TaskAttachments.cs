@@ -6,7 +6,6 @@ namespace Orchestrator.NodeAgent.Networks;
 /// <summary>Builds the settings with which the runtime connects a task to its networks.</summary>
 internal static class TaskAttachments
 {
-    /// <param name="hasIpv6">the kernel supports IPv6</param>
     /// <returns>one <see cref="Attachment"/> text per network; empty for a network of the engine's own</returns>
     internal static ImmutableArray<string> Of(TaskNetworks task, int mtu, bool hasIpv6)
     {
@@ -42,7 +41,6 @@ internal static class TaskAttachments
             + $"options {string.Join(' ', options)}\n";
     }
 
-    /// <summary>The network for the default route. Prefers a non-internal network, then one with IPv6.</summary>
     private static AssignedNetwork? DefaultRouteOf(TaskNetworks task) =>
         task.Networks.Where(network => network.Network.EngineDriver.Length == 0)
             .OrderBy(network => network.Network.Internal ? 1 : 0)

@@ -13,7 +13,7 @@ internal sealed class SessionStatus
     /// <summary>Null during a session, and before the first attempt has ended.</summary>
     public SessionFailure? Failure => _failure;
 
-    /// <summary>Completes when a leader has accepted this host as no clone, or when no leader is reachable.</summary>
+    /// <summary>Completes when a leader confirms that this host is not a clone, or no leader is reachable.</summary>
     public Task CloneCheck => _cloneCheck.Task;
 
     public void Connected()

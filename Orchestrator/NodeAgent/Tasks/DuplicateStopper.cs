@@ -7,7 +7,6 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Stops, but keeps, foreign containers with a task's labels, since they would use its volumes.</summary>
 internal sealed partial class DuplicateStopper(AgentContext agent)
 {
-    /// <summary>Added to the task's grace period to give the timeout of the stop call.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromMinutes(2);
 
     private readonly Signal _found = new(agent.Clock);
@@ -22,7 +21,6 @@ internal sealed partial class DuplicateStopper(AgentContext agent)
             _found.Set();
     }
 
-    /// <summary>Runs until cancelled. Containers are stopped concurrently.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var stops = new Dictionary<string, Task>(StringComparer.Ordinal);

@@ -5,7 +5,6 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Images;
 
-/// <summary>API calls for the images on the nodes.</summary>
 internal static class PushedImageClient
 {
     private const string Root = "/swarmnet/v1/images";

@@ -30,7 +30,7 @@ internal sealed class AppliedNamespace
     /// <summary>The origins of the stored objects that are deleted, or whose services are gone.</summary>
     public required IReadOnlySet<string> Removed { get; init; }
 
-    /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
+    /// <summary>Whether a PVC of this namespace depends on a given PersistentVolume.</summary>
     private Func<Manifest, bool> ClaimsVolume { get; init; } = _ => false;
 
     /// <summary>
@@ -94,7 +94,8 @@ internal sealed class AppliedNamespace
         };
     }
 
-    /// <summary>Needed because each namespace is translated alone, without the claims of the others.</summary>
+    /// <summary>Rejects a PersistentVolume that several namespaces claim. The translator cannot detect that,
+    /// because it sees one namespace at a time.</summary>
     public static void RejectSharedVolumes(IReadOnlyList<AppliedNamespace> namespaces, IEnumerable<Manifest> applied)
     {
         foreach (var volume in applied
@@ -168,7 +169,6 @@ internal sealed class AppliedNamespace
         return stored?.Has(Configs[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
     }
 
-    /// <summary>Whether the command changes a service, file, backup policy or quota of this object.</summary>
     private bool HasChanges(KubeName name)
     {
         var steps = Step.Steps;

@@ -73,7 +73,6 @@ internal sealed class MachineGroup : IDisposable
         }
     }
 
-    /// <summary>Ends the command with the exit code of the first host that failed.</summary>
     /// <param name="consequence">describes the effect of the failure on the other hosts</param>
     public void ThrowIfFailed(string? consequence = null)
     {

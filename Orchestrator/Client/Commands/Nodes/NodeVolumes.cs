@@ -3,10 +3,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Warns about the local volume data (copies) that tasks lose in a node's drain or removal.</summary>
+/// <summary>Warns about the local volume data that tasks lose access to when a node is drained or removed.</summary>
 internal static class NodeVolumes
 {
-    /// <summary>The managers' check of the data, in all namespaces, that a removal leaves on the host.</summary>
+    /// <summary>Requests the data, in all namespaces, that removing the node would leave on its host.</summary>
     public static async Task<NodeRemovalDto> CheckRemovalAsync(Invocation run, string node, CancellationToken ct)
     {
         if (await run.Api.CheckNodeRemovalAsync(run.Address, node, ct) is { } data)

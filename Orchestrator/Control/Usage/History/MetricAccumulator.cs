@@ -2,13 +2,12 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Combines the values of one step: the maximum of peaks, and the mean of all other metrics.</summary>
+/// <summary>Aggregates the samples of one time step: the maximum for peak metrics, the mean for all others.</summary>
 internal struct MetricAccumulator
 {
     private Values _totals;
     private Values _counts;
 
-    /// <param name="value">NaN does not count</param>
     public void Add(UsageMetric metric, double value)
     {
         if (!double.IsFinite(value))

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Finds and creates the stored records of volume moves between nodes. A copy is a named volume's data on one
-/// node, and a hold is a move's lock on a copy. Pure.</summary>
+/// node. A move locks its source and target copies with a <see cref="VolumeHold"/>. Pure.</summary>
 public static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
@@ -35,7 +35,7 @@ public static class MoveRecords
     public static VolumeHold HoldOf(VolumeMove move) =>
         new() { Table = Table.VolumeMoves, Operation = move.Id, Reason = $"being moved to node {move.TargetName}" };
 
-    /// <summary>The volumes that the move has locked on its source or target node, in the move's order.</summary>
+    /// <summary>The copies that the move has locked on the node, in the order of the move's volumes.</summary>
     public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
     [
         .. move.Volumes.SelectMany(name => state.Volumes.StartingWith($"{name}/{node?.Value}/"))

@@ -2,8 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A restore from a cluster backup. The original may still run, as in a test, so the fork has its own identity
-/// in backup repositories. Its <see cref="Cluster.Id"/> stays, because certificates contain it.</summary>
+/// <summary>Records a restore from a cluster backup. The original cluster may still run, so the restored one gets its
+/// own ID in backup repositories. <see cref="Cluster.Id"/> does not change, because certificates contain it.</summary>
 [MessagePackObject]
 public sealed record ClusterFork
 {

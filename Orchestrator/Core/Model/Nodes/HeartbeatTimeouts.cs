@@ -14,7 +14,7 @@ public readonly record struct HeartbeatTimeouts(TimeSpan Heartbeat, TimeSpan Sus
 
     private const int MinDown = 2;
 
-    /// <summary>More would dominate an idle leader's work, so large clusters lengthen the configured period.</summary>
+    /// <summary>Large clusters lengthen the period to keep this rate. More would dominate an idle leader.</summary>
     private const int MaxHeartbeatsPerSecond = 250;
 
     /// <param name="spec">null if the cluster has no settings yet</param>
@@ -31,7 +31,7 @@ public readonly record struct HeartbeatTimeouts(TimeSpan Heartbeat, TimeSpan Sus
     }
 
     /// <summary>A lengthened period is rounded up to whole seconds, so that it rarely changes. Removing one node never
-    /// halves it; below half of its known period, an agent has to open a new session.</summary>
+    /// cuts the period to less than half, which would force every agent to open a new session.</summary>
     public static TimeSpan HeartbeatOf(TimeSpan configured, int nodes)
     {
         if (nodes <= MaxHeartbeatsPerSecond * configured.TotalSeconds)

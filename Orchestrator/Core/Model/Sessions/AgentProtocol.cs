@@ -93,7 +93,7 @@ public sealed record SessionSettings : ManagerMessage
     /// <summary>Null in a cluster whose CA was never rotated.</summary>
     [Key(5)] public TrustSettings? Trust { get; init; }
 
-    /// <summary>Between usage reports. Zero up to version 0.2, which reads no usage or activation messages.</summary>
+    /// <summary>Usage report interval. Zero up to version 0.2, which reads no usage or activation messages.</summary>
     [Key(6)] public TimeSpan UsagePeriod { get; init; }
 }
 
@@ -188,7 +188,7 @@ public sealed record Assignment
     /// <summary>Other nodes may still send connections to the task, so a new suspension must not begin yet.</summary>
     [Key(24)] public bool DefersSuspension { get; init; }
 
-    /// <summary>When the node restarts the main container instead of ending the task; null for never.</summary>
+    /// <summary>The policy for restarting the main container without ending the task; null for never.</summary>
     [Key(25)] public RestartPolicy? InPlaceRestart { get; init; }
 
     /// <summary>

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
-/// <param name="isPortable">true for service templates, which an older agent may expand: accepts exactly its syntax of
-/// fields, strings, calls, pipes, parentheses and <c>if</c>. False for the CLI's richer <c>--format</c></param>
+/// <param name="isPortable">true for service templates, which must keep exactly the syntax of older agents: fields,
+/// strings, calls, pipes, parentheses and <c>if</c>. False for the richer syntax of the CLI's <c>--format</c></param>
 /// <param name="check">receives each field of the dot and each call, and throws to reject it</param>
 public sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
 {
@@ -191,7 +191,7 @@ public sealed class TemplateParser(string source, bool isPortable, Action<Templa
         return [.. path];
     }
 
-    /// <summary>The portable syntax has no value for a lone dot, which is a field with an empty name there.</summary>
+    /// <summary>The portable syntax reads a lone dot as a field with an empty name, not as a value.</summary>
     private bool IsPathPart(string field) => isPortable || field.Length > 0;
 
     private TemplateNode Checked(TemplateNode node)

@@ -6,8 +6,8 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
-/// Finds an order in which all API writes of a deployment are accepted, by a dry run on a private (scratch) copy of the
-/// cluster state. Creations and updates ("changes") run before removals (<c>--prune</c>), unless a change is refused
+/// Orders the API writes of a deployment so that all are accepted, by dry runs on a scratch copy of the cluster state.
+/// Creations and updates (the change phase) run before removals (the prune phase), unless one of them is rejected
 /// without a removal. Writes are identified by their index.
 /// </summary>
 internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<DeploymentWrite> writes)
@@ -16,10 +16,10 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     private readonly List<int> _order = [];
     private Func<List<int>> _undoPruning = () => [];
 
-    /// <summary>By write index, the error of each write whose last attempt was refused.</summary>
+    /// <summary>By write index, the error of each write whose last attempt was rejected.</summary>
     public IReadOnlyDictionary<int, ApiException> Refusals => _refusals;
 
-    /// <summary>If a change needs a pruned service's HTTP routes, frees them instead of removing it early.</summary>
+    /// <summary>Lets a write take over a pruned service's HTTP routes without removing that service early.</summary>
     public bool MayTakeOverRoutes { get; init; }
 
     /// <summary>Leaves the result of the deployment in the scratch cluster.</summary>
@@ -35,24 +35,24 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         if (blocked.Count > 0 && (removals.Count == 0 || !await TryWithEarlyRemovalsAsync(blocked, removals, ct)))
             return null;
         var (undo, pruningStart) = (scratch.Checkpoint(), _order.Count);
-        var refused = await TryAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
+        var rejected = await TryAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
         _undoPruning = () =>
         {
             undo();
             return _order[pruningStart..];
         };
-        return refused.Count == 0 ? _order : null;
+        return rejected.Count == 0 ? _order : null;
     }
 
-    /// <summary>Undoes the writes that follow all changes in the order found, and returns their indexes.</summary>
+    /// <summary>Undoes the final prune and finish phases in the scratch cluster, and returns their writes.</summary>
     public List<int> UndoPruning() => _undoPruning();
 
-    /// <returns>whether a pruned service had routes that a refusal names</returns>
+    /// <summary>Frees the routes of a pruned service that blocks a write. False if there is none.</summary>
     private bool ReleaseRoutes(List<int> blocked, List<int> removals)
     {
-        var owners = blocked.SelectMany(index => _refusals.GetValueOrDefault(index)?.ConflictsWith ?? []).ToHashSet();
+        var blockers = blocked.SelectMany(index => _refusals.GetValueOrDefault(index)?.ConflictsWith ?? []).ToHashSet();
         var owner = removals.Select(index => writes[index].RemovedFrom(scratch.State)).OfType<Service>()
-            .FirstOrDefault(one => owners.Contains(one.Spec.Name) && GatewayOptions.Domains.IsSet(one.Spec));
+            .FirstOrDefault(pruned => blockers.Contains(pruned.Spec.Name) && GatewayOptions.Domains.IsSet(pruned.Spec));
         if (owner is not null)
             scratch.Apply(RouteTakeovers.Release(scratch.State, owner, scratch.Manager.Time.GetUtcNow()));
         return owner is not null;
@@ -62,33 +62,33 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         [.. Enumerable.Range(0, writes.Count).Where(index => writes[index].Phase == phase)];
 
     /// <summary>Retries while there is progress: a later write may release a port, a domain or quota.</summary>
-    /// <returns>the writes that remain</returns>
+    /// <returns>the writes that are still rejected, or depend on a rejected write</returns>
     private async Task<List<int>> TryAllAsync(List<int> pending, CancellationToken ct)
     {
         while (true)
         {
-            var left = new SortedSet<int>();
+            var blocked = new SortedSet<int>();
             foreach (var index in pending)
-                if (writes[index].After.Any(left.Contains) || !await TryAsync(index, ct))
-                    left.Add(index);
-            if (left.Count == pending.Count)
+                if (writes[index].After.Any(blocked.Contains) || !await TryAsync(index, ct))
+                    blocked.Add(index);
+            if (blocked.Count == pending.Count)
                 return pending;
-            pending = [.. left];
+            pending = [.. blocked];
         }
     }
 
-    /// <summary>Runs the blocked changes, each after the removals it needs. Those leave the removals list.</summary>
+    /// <summary>Runs each blocked write after the removals that it needs, and takes those off the list.</summary>
     private async Task<bool> TryWithEarlyRemovalsAsync(List<int> blocked, List<int> removals, CancellationToken ct)
     {
-        // Trial: with everything pruned, the remaining refusals are final, and the order of the changes is known.
+        // First run all removals as a trial. A write that is still rejected cannot succeed; the rest yield an order.
         var undo = Checkpoint();
-        var refused = await TryAllAsync(removals, ct);
+        var rejectedRemovals = await TryAllAsync(removals, ct);
         var start = _order.Count;
-        if ((await TryAllAsync(blocked, ct)).Count > 0 || refused.Count > 0)
+        if ((await TryAllAsync(blocked, ct)).Count > 0 || rejectedRemovals.Count > 0)
             return false;
         var order = _order[start..];
         undo();
-        // Replay in that order, and prune only when a change is refused.
+        // Then replay the writes in that order, and run a removal only when a write is rejected.
         foreach (var index in order)
             while (!await TryAsync(index, ct))
             {
@@ -99,12 +99,13 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         return true;
     }
 
-    /// <summary>Prunes until the write is accepted, which shows that it needs the last removal. Undoes both.</summary>
+    /// <summary>Runs removals until the write is accepted, then undoes them and the write.</summary>
+    /// <returns>the last removal, which the write therefore needs; null if the write is never accepted</returns>
     private async Task<int?> FindRemovalAsync(int index, List<int> removals, CancellationToken ct)
     {
         var undo = Checkpoint();
-        var owners = _refusals[index].ConflictsWith ?? [];
-        foreach (var removal in removals.OrderByDescending(one => owners.Contains(writes[one].Name)))
+        var blockers = _refusals[index].ConflictsWith ?? [];
+        foreach (var removal in removals.OrderByDescending(candidate => blockers.Contains(writes[candidate].Name)))
             if (await TryAsync(removal, ct) && await TryAsync(index, ct))
             {
                 undo();
@@ -126,7 +127,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     private async Task<bool> TryAsync(int index, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
-        // An admission plugin reviews only the spec, which no other write changes, so its refusal is final.
+        // An admission plugin reviews only the spec, which no other write changes, so its rejection is final.
         if (_refusals.GetValueOrDefault(index)?.Code == ErrorCodes.AdmissionRefused)
             return false;
         var undo = Checkpoint();

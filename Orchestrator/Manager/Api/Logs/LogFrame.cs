@@ -6,7 +6,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>The output format that the client requested.</summary>
 /// <param name="Framed">false for a TTY, whose bytes are sent raw</param>
 /// <param name="Details">puts node, service and task ids before the text, for the CLI's line prefix</param>
 internal readonly record struct LogFrameFormat(bool Framed, bool Timestamps, bool Details)

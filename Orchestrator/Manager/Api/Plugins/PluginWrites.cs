@@ -27,7 +27,7 @@ internal static class PluginWrites
             Timeout = request.Timeout is { } nanoseconds ? TimeoutOf(nanoseconds) : old.Timeout,
             FailsOpen = request.OnFailure is { } text ? FailsOpen(text, local.Manifest?.Points, old) : old.FailsOpen,
         };
-        // Only a new conflict is refused: the failure policy of a broken plugin must stay changeable.
+        // Only a new conflict is rejected, so that the failure policy of a broken plugin can still be changed.
         if (next.Enabled && local.Manifest is { } manifest && PluginSettings.Conflict(manifest, next) is { } conflict
             && (enables || PluginSettings.Conflict(manifest, old) is null))
             throw ApiException.Bad($"plugin {old.Name}: {conflict}");
@@ -54,7 +54,7 @@ internal static class PluginWrites
         return settings;
     }
 
-    /// <summary>Such a request bypasses a broken admission plugin, so no node's state may block it.</summary>
+    /// <summary>Changing only the failure policy bypasses a broken admission plugin, so no node may block it.</summary>
     public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
         { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
 
@@ -68,7 +68,7 @@ internal static class PluginWrites
     }
 
     /// <returns>warnings about the nodes on which the plugin will not run, or may not</returns>
-    /// <exception cref="ApiException">a node that needs the plugin cannot run it, and that is not forced</exception>
+    /// <exception cref="ApiException">a node that needs the plugin cannot run it, and force is false</exception>
     public static ImmutableArray<string> CheckNodes(PluginRecord next, ImmutableArray<NodePlugins> nodes, bool force)
     {
         var problems = (

@@ -15,8 +15,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Volumes;
 
 /// <summary>
-/// The cluster's local volumes; Docker's <c>/volumes</c> describes one engine. A copy is a volume's data on one node. A
-/// reset switches to an empty or another copy, and keeps the replaced one as stale. A move transfers the data.
+/// The API for the local volumes of all nodes, whereas Docker's <c>/volumes</c> covers one engine. A copy is a volume's
+/// data on one node. A move transfers that data to another node. A reset makes tasks use an empty or another existing
+/// copy, and keeps the replaced copy, marked as stale.
 /// </summary>
 internal sealed class VolumeEndpoints(ApiContext context)
 {
@@ -40,7 +41,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private Task CancelMoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) =>
         MoveRequests.Cancel(state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()));
 
-    /// <param name="decide">returns the move's own change first</param>
+    /// <param name="decide">returns the changes to commit; the first must hold the <see cref="VolumeMove"/></param>
     private async Task WriteMoveAsync(
         HttpContext http, Func<ManagerContext, StateSnapshot, ImmutableArray<Change>> decide)
     {
@@ -143,7 +144,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         return manager;
     }
 
-    /// <summary>An empty value is refused: from an unset shell variable it would select all nodes.</summary>
+    /// <summary>Rejects an empty value, which may come from an unset shell variable and would mean all nodes.</summary>
     private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node")
     {
         if (!http.Request.Query.ContainsKey(key))

@@ -14,7 +14,6 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromHours(1);
 
-    /// <summary>For operations that send nothing but the request.</summary>
     public Task<ImageReply> RequestAsync(NodeId node, ImageStreamRequest request, CancellationToken ct) =>
         CallAsync(node, request, RequestTimeout, ReadLastReplyAsync, ct);
 
@@ -94,7 +93,6 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
         return await ReadLastReplyAsync(target, ct);
     }
 
-    /// <exception cref="IOException">the read timed out</exception>
     private async Task<T> WithTimeoutAsync<T>(
         TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
     {

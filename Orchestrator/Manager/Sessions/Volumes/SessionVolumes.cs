@@ -3,8 +3,8 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>Tracks what the leader has sent to one agent about its volumes, to skip an unchanged set.</summary>
-/// <remarks>A set has the volumes to delete, and signed metadata (identities) to store for disaster recovery.</remarks>
+/// <summary>Tracks the last volume message that the leader sent to an agent, to skip an unchanged one.</summary>
+/// <remarks>The message lists volumes to delete, and signed volume metadata to store for disaster recovery.</remarks>
 internal sealed class SessionVolumes(NodeId node)
 {
     private VolumeRemovalSet _sent = new();

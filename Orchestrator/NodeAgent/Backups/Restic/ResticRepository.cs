@@ -23,7 +23,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     /// <summary>A separate host name hides a precopy from <c>restic restore latest --host</c>.</summary>
     private string PrecopyHost => $"{request.Host}@precopy";
 
-    /// <summary>Only backups are refused: a restore is worth trying with any version.</summary>
+    /// <summary>Only backups require the minimum version: a restore is worth trying with any version.</summary>
     public async Task<ResticResult> CheckVersionAsync(CancellationToken ct)
     {
         var version = await VersionAsync(ct);
@@ -58,7 +58,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     public async Task<ResticResult> BackUpAsync(string directory, CancellationToken ct)
     {
         var isPrecopy = request.Operation == ResticOperation.Precopy;
-        // Running tasks could lead a root restic to the host's files, unless this mount disables symlinks.
+        // A running task could redirect a root restic to host files with a symlink. This mount disables symlinks.
         using var mount = ConfinedMount.Create(directory);
         if (mount is null && Environment.IsPrivilegedProcess && request.Operation != ResticOperation.BackUpStopped)
             return isPrecopy
@@ -169,7 +169,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         }
         return new ResticResult { Bytes = listing.Bytes };
 
-        // The snapshot's size does not show in advance whether it fits, because it includes the holes of sparse files.
+        // Free space is checked during the restore, because the snapshot's size includes the holes of sparse files.
         void Measure(long written)
         {
             restic.Meter.BytesDone = Math.Clamp(written, restic.Meter.BytesDone, listing.Bytes);
@@ -186,7 +186,8 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return new ResticResult { Bytes = restic.Meter.BytesDone };
     }
 
-    /// <summary>A lock blocks backups, so it only confirms a failure, which a concurrent prune can cause.</summary>
+    /// <summary>Checks without a repository lock first, because the lock blocks backups. A concurrent prune can make
+    /// that check fail, so a failed check is repeated with the lock.</summary>
     public async Task<ResticResult> VerifyAsync(CancellationToken ct)
     {
         string[] check = ["check", $"--read-data-subset={request.Subset}"];

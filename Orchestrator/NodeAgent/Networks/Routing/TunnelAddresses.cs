@@ -30,8 +30,8 @@ internal static class TunnelAddresses
         family == AddressFamily.InterNetwork ? OverlayAddresses.NextHop4(node) : $"fd77::2:{node:x}");
 
     /// <summary>
-    /// For <c>nft -f</c>. An element depends only on the node's number and is never deleted, so no packet finds a map
-    /// empty. The last rule keeps frames from leaving unencrypted if the device disappears.
+    /// The script for <c>nft -f</c>. A map entry depends only on the node's number and is never deleted, so no packet
+    /// sees an empty map. The last rule drops packets that would leave unencrypted if the tunnel device disappeared.
     /// </summary>
     /// <param name="nodes">node numbers, including this node's</param>
     internal static string Rules(IReadOnlyCollection<int> nodes, AddressFamily family, string device)

@@ -8,11 +8,11 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>The smallest MTU of the host's routes to the nodes.</summary>
 internal static partial class UnderlayMtu
 {
-    /// <summary>Also the limit behind NAT: a cloud's jumbo frames end at its internet gateway.</summary>
+    /// <summary>Also the upper limit behind NAT, because a cloud's internet gateway passes no jumbo frames.</summary>
     internal const int Ethernet = 1500;
 
-    /// <summary>An unreachable node fails only its own line.</summary>
-    private static readonly ImmutableArray<string> Ip = ["sh", "-c", "ip -force -batch - || true"];
+    /// <summary>Runs one query per input line, and continues if the query for an unreachable node fails.</summary>
+    private static readonly ImmutableArray<string> IpBatch = ["sh", "-c", "ip -force -batch - || true"];
 
     /// <param name="netns">path of the host's network namespace</param>
     /// <param name="local">this node's address; behind NAT no device has it</param>
@@ -20,19 +20,19 @@ internal static partial class UnderlayMtu
         NetworkPrograms programs, string netns, NetworkView view, IPAddress local, ImmutableArray<HostDevice> devices,
         CancellationToken ct)
     {
-        var holder = devices.FirstOrDefault(device => device.Addresses.Contains(local));
-        var from = holder is null ? "" : $" from {local}";
+        var localDevice = devices.FirstOrDefault(device => device.Addresses.Contains(local));
+        var from = localDevice is null ? "" : $" from {local}";
 
-        // With fibmatch, the result has all next hops, and no learned path MTU, which is transient.
+        // With fibmatch, ip lists all next hops of a route, and omits the learned path MTU, which is transient.
         var queries = view.Nodes.Values
             .Select(node => IPAddress.TryParse(node.Address, out var address) ? address : null)
             .Where(address => address?.AddressFamily == local.AddressFamily)
             .Select(address => $"route get fibmatch {address}{from}\n");
-        var routes = await programs.RunAsync(netns, Ip, string.Concat(queries), ct);
-        var used = Device().Matches(routes).Select(match => match.Groups[1].Value).ToHashSet();
-        return Metric().Matches(routes).Select(match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture))
-            .Concat(devices.Where(device => used.Contains(device.Name)).Select(device => device.Mtu))
-            .Append(holder?.Mtu ?? Ethernet)
+        var routes = await programs.RunAsync(netns, IpBatch, string.Concat(queries), ct);
+        var usedDevices = Device().Matches(routes).Select(match => match.Groups[1].Value).ToHashSet();
+        return Mtu().Matches(routes).Select(match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture))
+            .Concat(devices.Where(device => usedDevices.Contains(device.Name)).Select(device => device.Mtu))
+            .Append(localDevice?.Mtu ?? Ethernet)
             .Min();
     }
 
@@ -40,5 +40,5 @@ internal static partial class UnderlayMtu
     private static partial Regex Device();
 
     [GeneratedRegex(" mtu (?:lock )?([1-9][0-9]+)")]
-    private static partial Regex Metric();
+    private static partial Regex Mtu();
 }

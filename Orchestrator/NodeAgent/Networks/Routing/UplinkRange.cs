@@ -28,8 +28,8 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
 
     internal bool IsIpv6 => Host.AddressFamily == AddressFamily.InterNetworkV6;
 
-    /// <summary>The SNAT address of the host's connections to the HTTP proxy, if from a trusted proxy.</summary>
-    /// <remarks>Not <see cref="Host"/>: tasks and containers also have that source when they dial their host.</remarks>
+    /// <summary>The SNAT address with which the host forwards trusted proxies' connections to the HTTP proxy.</summary>
+    /// <remarks>Differs from <see cref="Host"/>, which is also the source when containers dial their host.</remarks>
     internal IPAddress TrustedSource => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));
 
     internal int LinkPrefix => IsIpv6 ? 126 : 30;
@@ -37,10 +37,9 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
     internal static UplinkRange FallbackOf(IPAddress address) =>
         address.AddressFamily == AddressFamily.InterNetworkV6 ? Fallback6 : Fallback4;
 
-    /// <summary>Whether the host translates published ports to this address.</summary>
     internal bool IsDnatTarget(IPAddress address) => address.Equals(Router) || DnatTargets.Contains(address);
 
-    /// <summary>The address that has the same offset in this range as an address has in the default range.</summary>
+    /// <summary>Maps an address of the default range to the address at the same offset in this range.</summary>
     internal IPAddress Translate(IPAddress address)
     {
         var bytes = address.GetAddressBytes();

@@ -16,7 +16,7 @@ internal sealed class PullFallback(TimeProvider time)
     /// <summary>The registry or a peer may recover while the other one hangs.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>The image of each timer: tasks share one pull, and all of them must see its progress.</summary>
+    /// <summary>Maps each timer to its image. Tasks share a pull, so its progress resets all their timers.</summary>
     private readonly ConcurrentDictionary<ITimer, string> _stallTimers = new();
 
     public void ReportProgress(string image)
@@ -26,7 +26,7 @@ internal sealed class PullFallback(TimeProvider time)
                 timer.Change(StallTimeout, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Both functions return why they failed, or an empty string.</summary>
+    /// <summary>The pull and copy functions return an error message, or an empty string on success.</summary>
     /// <returns>why both failed; empty if one succeeded</returns>
     public async Task<string> RunAsync(
         string image, Func<CancellationToken, Task<string>> pull, Func<CancellationToken, Task<string>> copy,
@@ -71,7 +71,7 @@ internal sealed class PullFallback(TimeProvider time)
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
-            return false; // the engine relays a rate limit or an outage as a temporary failure of its own
+            return false; // the engine reports a registry's rate limit or outage as its own temporary failure
         }
     }
 }

@@ -5,9 +5,9 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 
 /// <summary>
-/// The system calls of a tree sync. Names are Latin-1 strings with one character per byte, so any name survives, and
-/// ordinal order is byte order. Files are reached through <c>O_PATH</c> handles, which follow no link and open no
-/// device; <c>/proc/self/fd</c> is used where a call takes only a path.
+/// The system calls for syncing a directory tree. Names are Latin-1 strings with one character per byte, so every name
+/// is preserved, and ordinal order is byte order. Files are accessed through <c>O_PATH</c> handles, which follow no
+/// symlink and open no device. <c>/proc/self/fd</c> is used where a call takes only a path.
 /// </summary>
 internal static class TreeCalls
 {
@@ -30,7 +30,7 @@ internal static class TreeCalls
     /// <summary>Only for regular files and directories.</summary>
     public static SafeFileHandle OpenForReading(SafeFileHandle file)
     {
-        var descriptor = Reopen(file, LibC.O_NOATIME); // only for the owner and root
+        var descriptor = Reopen(file, LibC.O_NOATIME); // O_NOATIME is permitted only for the file's owner and root
         return Handle(descriptor >= 0 ? descriptor : Reopen(file, LibC.O_RDONLY), "open");
     }
 
@@ -87,7 +87,7 @@ internal static class TreeCalls
         return (uint)fields[0] is 0xef53 or 0x58465342 or 0x9123683e or 0xf2f52010;
     }
 
-    /// <summary>Makes all pages clean, which write-protects their mappings.</summary>
+    /// <summary>Flushes dirty pages. That write-protects their mappings, so the kernel sees the next write.</summary>
     public static void WriteBack(SafeFileHandle file) =>
         Check(LibC.sync_file_range(Fd(file), 0, 0, WriteAndWait), "write back");
 
@@ -144,7 +144,7 @@ internal static class TreeCalls
 
     public static string[] ListAttributes(SafeFileHandle file, Span<byte> buffer)
     {
-        // The size first: most files have no attributes, and the kernel allocates a buffer as large as the given one.
+        // Query the size first: most files have no attributes, and the kernel allocates as much as the given buffer.
         var length = LibC.listxattr(PathOf(file), buffer, 0);
         if (length == 0 || (length < 0 && Errno.Last == Errno.EOPNOTSUPP))
             return [];

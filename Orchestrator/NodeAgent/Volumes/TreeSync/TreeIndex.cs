@@ -81,7 +81,6 @@ internal sealed class TreeIndex
         while (Entry.Depth > depth);
     }
 
-    /// <summary>Writes the entry with its blocks, and advances.</summary>
     public void CopyEntry(BinaryWriter writer)
     {
         Write(writer, Entry);

@@ -7,7 +7,6 @@ internal readonly record struct TreeTime(long Seconds, uint Nanos);
 /// <summary>Identifies one version of a file. The default value matches no file.</summary>
 internal readonly record struct TreeStamp(ulong Inode, long Size, TreeTime Modified, TreeTime Changed);
 
-/// <summary>The result of <c>statx</c>.</summary>
 internal readonly record struct TreeStatus
 {
     public const uint OwnerAccess = 0x1c0;

@@ -8,13 +8,13 @@ internal enum CutoverPhase
     /// <summary>Swarm is stopping the service. swarmnet has not touched its data.</summary>
     Stopping,
 
-    /// <summary>Swarm's containers have ended, and swarmnet knows the volumes' nodes. Its service may exist.</summary>
+    /// <summary>Swarm's containers have ended, and the volumes' nodes are known. The new service may exist.</summary>
     Switching,
 
     /// <summary>All services of the stack were created in swarmnet.</summary>
     Moved,
 
-    /// <summary>swarmnet's containers have ended. Swarm is starting the service next to its data.</summary>
+    /// <summary>Rollback: swarmnet's containers have ended, and Swarm starts the service where its data is.</summary>
     Returning,
 }
 
@@ -34,7 +34,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// </summary>
     public const string StopConstraint = "node.id==swarmnet-import";
 
-    /// <summary>Fences concurrent commands: the service version read by the one that stored its plan first.</summary>
+    /// <summary>A fencing token: the Swarm service version read by the last command that claimed the service.</summary>
     public ulong? Owner { get; init; }
 
     /// <summary>The number of tasks that ran before the cutover.</summary>

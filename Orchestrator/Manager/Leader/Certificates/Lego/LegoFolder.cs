@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Manager.Leader.Certificates.Lego;
 
-/// <summary>The temporary files of one run of lego. None holds a secret, so a crash leaves none on disk.</summary>
+/// <summary>Temporary files for one run of the ACME client lego. They hold no secret, in case of a crash.</summary>
 internal sealed class LegoFolder : IDisposable
 {
     /// <summary>lego names accounts by e-mail address, but sends the address only when it registers one.</summary>
@@ -10,7 +10,6 @@ internal sealed class LegoFolder : IDisposable
 
     public string Root { get; } = Directory.CreateTempSubdirectory("swarmnet-lego-").FullName;
 
-    /// <returns>the file's path</returns>
     public string Write(string name, string text)
     {
         var path = Path.Combine(Root, name);
@@ -18,7 +17,7 @@ internal sealed class LegoFolder : IDisposable
         return path;
     }
 
-    /// <summary>In the layouts of both lego 4 and lego 5. lego reads the key from its standard input.</summary>
+    /// <summary>Writes the layouts of both lego 4 and 5. The key file is a symlink to lego's standard input.</summary>
     public void WriteAccount(AcmeAccount account)
     {
         var server = new Uri(account.DirectoryUrl).Authority.Replace(':', '_');
@@ -38,7 +37,7 @@ internal sealed class LegoFolder : IDisposable
     /// <returns>PEM; empty if lego saved none</returns>
     public string ReadChain()
     {
-        // The other file is NAME.issuer.crt.
+        // lego saves NAME.crt and NAME.issuer.crt, so the chain has the shorter path.
         var chain = Directory.EnumerateFiles(Root, "*.crt", SearchOption.AllDirectories).MinBy(path => path.Length);
         return chain is null ? "" : File.ReadAllText(chain);
     }
