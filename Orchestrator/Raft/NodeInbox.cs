@@ -91,7 +91,6 @@ public sealed class NodeInbox(RaftNodeOptions options, Action wake)
     internal bool TryTake([MaybeNullWhen(false)] out NodeRequest request) =>
         _requests.Reader.TryRead(out request);
 
-    /// <exception cref="ProposalException">the node is stopping</exception>
     public void ThrowIfClosed()
     {
         if (_closed is { } reason)

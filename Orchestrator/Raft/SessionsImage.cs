@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>The Raft snapshot ("image") of <see cref="ClientSessions"/>, which deduplicates retried commands.</summary>
+/// <summary>The Raft snapshot of <see cref="ClientSessions"/>, which deduplicates retried commands.</summary>
 [MessagePackObject]
 public sealed record SessionsImage
 {
@@ -14,7 +14,7 @@ public sealed record SessionsImage
     [Key(1)] public ImmutableArray<ClientImage> Clients { get; init; } = [];
 }
 
-/// <summary>One <see cref="ClientSession"/>. High and Low are the halves of its 128-bit client ID.</summary>
+/// <summary>The snapshot of one <see cref="ClientSession"/>. High and Low are the halves of its 128-bit ID.</summary>
 [MessagePackObject]
 public sealed record ClientImage
 {

@@ -17,7 +17,6 @@ internal sealed record ObservedTask(int Slot, string NodeId, string State, strin
     public DateTimeOffset CreatedAt { get; init; }
 }
 
-/// <summary>A snapshot of a service.</summary>
 /// <param name="Desired">the desired number of running tasks, or of completions for a job; unused if global</param>
 internal sealed record Observation(string Name, ServiceKind Kind, int Desired)
 {

@@ -41,7 +41,6 @@ public sealed record ApiAddress(string? SocketPath, string Authority)
     internal static ApiAddress OverSsh(SshAddress host, HttpMessageHandler transport) =>
         new(null, "swarmnet.localhost") { Ssh = host, Transport = transport };
 
-    /// <exception cref="FormatException">not an address</exception>
     public static ApiAddress Parse(string text)
     {
         if (text.StartsWith(Unix, StringComparison.Ordinal) && text.Length > Unix.Length)

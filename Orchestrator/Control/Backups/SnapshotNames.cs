@@ -29,7 +29,7 @@ public static class SnapshotNames
 
     private const int LineageLength = 16;
 
-    /// <summary>Only the host of a volume contains a slash, so no volume can reach the cluster's snapshots.</summary>
+    /// <summary>Only a volume's host name contains a slash, so it never collides with the cluster's.</summary>
     public static string HostOf(string ns, string volume) =>
         volume.Length == 0 ? "swarmnet-cluster" : $"{Namespaces.FromStored(ns)}/{volume}";
 
@@ -52,7 +52,7 @@ public static class SnapshotNames
 
     public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
 
-    /// <summary>The partners come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
+    /// <summary>Partner tags come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
     /// <param name="copy">the saved volume on its node; null for the cluster state</param>
     public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] runs)
     {
@@ -68,7 +68,7 @@ public static class SnapshotNames
         return [.. tags, .. runs.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
     }
 
-    /// <summary>The run has saved the snapshot, or restores it. A run may know only a prefix of the id.</summary>
+    /// <summary>Whether the run saved or restores this snapshot. A run may store only a prefix of the ID.</summary>
     public static bool BelongsTo(ResticSnapshot snapshot, BackupRun run) =>
         run.Snapshot.Length > 0 && snapshot.Id.StartsWith(run.Snapshot, StringComparison.Ordinal);
 
@@ -79,21 +79,21 @@ public static class SnapshotNames
 
     public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();
 
-    /// <summary>A snapshot from before version 0.4 has a lineage of its own.</summary>
+    /// <summary>A snapshot from before version 0.4 has no lineage tag, so a prefix of its own ID is used.</summary>
     public static string LineageOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).FirstOrDefault()
         ?? snapshot.Id[..Math.Min(LineageLength, snapshot.Id.Length)];
 
-    /// <returns>the lineage of the last known good data, if the snapshot has other data; otherwise null</returns>
+    /// <returns>the lineage of the last known good data, if the snapshot's lineage differs; otherwise null</returns>
     public static string? ReplacedLineageOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 
-    /// <returns>equal for the snapshots of one stop; null for a volume that was saved alone</returns>
+    /// <returns>the snapshot's consistency group; null for a volume that was saved alone</returns>
     public static string? GroupOf(ResticSnapshot snapshot) => ValuesOf(snapshot, GroupPrefix).FirstOrDefault();
 
     /// <summary>The volume names have no namespace prefix.</summary>
     public static IEnumerable<string> PartnersOf(ResticSnapshot snapshot) => ValuesOf(snapshot, PartnerPrefix);
 
-    /// <summary>The group's size exceeds the partner tags, so an old agent has truncated the list.</summary>
+    /// <summary>Whether the group is larger than its partner tags imply, because an old agent truncated them.</summary>
     public static bool HasUnlistedPartners(ResticSnapshot snapshot) =>
         GroupOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 

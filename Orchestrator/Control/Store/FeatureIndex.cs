@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Store;
 /// <summary>Indexes services by feature, so that a controller need not scan all services after each change.</summary>
 public static class FeatureIndex
 {
-    /// <summary>The prefix in the store's secondary index (Claims). Entries end in their owner's unique key.</summary>
+    /// <summary>The key prefix in the store's secondary index. Each key ends with the indexed object's key.</summary>
     public const string Prefix = "feature/";
 
     private const string AllowList = Prefix + "allow-list/";
@@ -25,7 +25,8 @@ public static class FeatureIndex
 
     public static IEnumerable<Service> OneOffs(StateSnapshot state) => Find(state, state.Services, OneOff);
 
-    /// <summary>The <c>exec --new</c> services. Anyone can set their label, so other namespaces do not count.</summary>
+    /// <summary>The services that <c>exec --new</c> created from the source service. Anyone can set their label, so
+    /// only those in the source's namespace count.</summary>
     public static IEnumerable<Service> OneOffsOf(StateSnapshot state, ServiceId source) => OneOffs(state).Where(
         oneOff => oneOff.Spec.Labels[OneOffLabels.Source] == source.Value
             && oneOff.Namespace == state.Service(source)?.Namespace);

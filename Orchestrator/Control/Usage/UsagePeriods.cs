@@ -10,10 +10,10 @@ public static class UsagePeriods
     private const double MinSecondsAutoscaled = 2;
     private const double MinSeconds = 5;
 
-    /// <summary>Every change is sent to all nodes, so a period shrinks only with this margin.</summary>
+    /// <summary>The headroom required to shorten the period, because every change is sent to all nodes.</summary>
     private const double Hysteresis = 1.2;
 
-    /// <summary>Tolerance, so that a round number of workers plus the managers still gets the shorter period.</summary>
+    /// <summary>A 2 % tolerance, so that 500 workers plus a few managers get the same period as 500 nodes.</summary>
     private const double Slack = 1.02;
 
     private static readonly double[] Steps = [2, 3, 5, 10, 15, 30, 60, 120];

@@ -4,13 +4,13 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// After a cluster restore, a node may have a copy of a volume (its data on that node) that the state lacks. Removing
-/// the volume leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> removes the copy once the node
-/// reports it. A generation is a timestamp that orders the copies and removals of a volume. Pure.
+/// After the cluster is restored from a backup, a node may store a copy of a volume that the state does not list.
+/// Removing the volume leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> deletes the copy once the
+/// node reports it. Copies and tombstones are ordered by their generation, which is a timestamp. Pure.
 /// </summary>
 internal static class Tombstones
 {
-    /// <summary>Adds a tombstone for each node that may have such a copy.</summary>
+    /// <summary>Adds a tombstone for each node that has a copy, or has not reported since the restore.</summary>
     /// <param name="requestId">a unique ID for this removal</param>
     /// <returns>version checks on those nodes, to commit together with the pending changes in the draft</returns>
     public static Change[] Add(
@@ -25,10 +25,10 @@ internal static class Tombstones
         ];
         foreach (var node in nodes)
         {
-            var row = draft.New(name, node, requestId + node.Key);
-            draft.PutKeepingGeneration(draft.WithNextGeneration(row with
+            var record = draft.New(name, node, requestId + node.Key);
+            draft.PutKeepingGeneration(draft.WithNextGeneration(record with
             {
-                EngineName = $"{name}-{row.Id[..8]}", IsTombstone = true, IsStale = true, IsPerNode = true,
+                EngineName = $"{name}-{record.Id[..8]}", IsTombstone = true, IsStale = true, IsPerNode = true,
                 Removal = requestId,
             }));
         }
@@ -37,9 +37,10 @@ internal static class Tombstones
 
     /// <returns>the volume's latest tombstone that is newer than the copy; null if there is none</returns>
     public static Volume? NewerThan(VolumeDraft draft, Volume copy) => draft.CopiesOf(copy.Name)
-        .Where(row => row.IsTombstone && row.Generation > copy.Generation).MaxBy(row => row.Generation);
+        .Where(record => record.IsTombstone && record.Generation > copy.Generation).MaxBy(record => record.Generation);
 
-    /// <summary>Call it after <see cref="VolumeRecovery"/> has recorded all that the node reports.</summary>
+    /// <summary>Deletes the tombstone if its node was removed, or is up and has reported its volumes. Call this only
+    /// after <see cref="VolumeRecovery"/> has stored that report.</summary>
     /// <param name="node">null if it was removed</param>
     public static void DeleteIfObsolete(VolumeDraft draft, Volume tombstone, Node? node)
     {

@@ -5,10 +5,11 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per decision. A copy is a
-/// local volume on one node. Tasks use active copies: a bound one pins all tasks, like a local PersistentVolume, and
-/// others pin the replicas in their <c>Slots</c>. A stale copy was replaced, but keeps its data. A hold locks a copy
-/// for a move, backup or restore; a copy is incomplete until that has filled it.
+/// Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per request. A copy is a
+/// volume's data on one node. It is active while tasks may mount it, and stale once replaced. A bound copy pins all the
+/// volume's tasks to its node, like a local PersistentVolume. Other active copies pin only the replicas in their
+/// <c>Slots</c>. A move, backup or restore locks a copy through <see cref="Volume.Hold"/>. A copy is incomplete until
+/// the move or restore has finished writing it.
 /// </summary>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
@@ -17,9 +18,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     private readonly VolumeUsers _users = new(state);
     private readonly VolumeDraft _draft = new(state, now);
 
-    /// <summary>Requests the deletion of the data. A record is removed once its node confirms the deletion.</summary>
+    /// <summary>Requests the deletion of the data. Each record is removed once its node has confirmed that.</summary>
     /// <param name="node">null: on all nodes</param>
-    /// <param name="onlyStale">skips the incomplete copies that were kept, which may have the newest data</param>
+    /// <param name="onlyStale">selects stale copies, except leftover incomplete ones: their data may be newest</param>
     /// <param name="incomplete">engine name of the one incomplete copy to delete; null for the default</param>
     /// <param name="force">also deletes the volume of a service that a user has scaled to 0</param>
     public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)
@@ -35,8 +36,8 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             throw StorageException.InUse(refusal);
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             RequestRemoval(copy);
-        // Tombstones extend the removal to copies that are unknown after a cluster restore. None are added while a
-        // service needs the name, because the restored state may know only its stale copies.
+        // After a cluster restore, nodes may have copies that the state does not list. Tombstones delete those too.
+        // None are added while a service needs the volume, because the state may list only its stale copies.
         var removesAllCopies = node is null && !onlyStale && incomplete is null;
         var asBoundCopy = copies[0] with { IsStale = false, IsPerNode = false, Removal = "" };
         var addsTombstones = removesAllCopies && !needs.ServicesOf(asBoundCopy).Any();
@@ -48,7 +49,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     public IEnumerable<Change> Reset()
     {
         VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
-        // Tasks also wait for copies that were created by hand, which have no record yet.
+        // A volume that was created by hand has no record yet, but tasks wait for it too, so record it as stale.
         if (_draft.CopiesOf(name).Count == 0)
             foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
                 _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
@@ -82,9 +83,10 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 
     private static bool IsSelected(Volume copy, bool onlyStale, string? incomplete) => incomplete is not null
         ? copy.IsIncomplete && copy.EngineName == incomplete
-        : !onlyStale || (copy.IsStale && !IsKeptIncomplete(copy));
+        : !onlyStale || (copy.IsStale && !IsLeftoverIncomplete(copy));
 
-    private static bool IsKeptIncomplete(Volume copy) => copy is { IsIncomplete: true, Hold: null };
+    /// <summary>An incomplete copy that is no longer locked by the move or restore that was writing it.</summary>
+    private static bool IsLeftoverIncomplete(Volume copy) => copy is { IsIncomplete: true, Hold: null };
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
 
@@ -99,7 +101,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 + "remove volumes: it needs this version of swarmnet");
     }
 
-    /// <summary>A bound target takes over all replicas. Any other replaces copies only if it was not active.</summary>
+    /// <summary>The copies that the target replaces. An unbound target that is already active replaces none.</summary>
     private IEnumerable<Volume> SupersededBy(Volume target, bool isBound, Volume[] active)
     {
         if (isBound)
@@ -113,7 +115,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
             .Append(NewRecordFor(node, chosen)).Where(copy => Exists(node, copy.EngineName))
             .Where(copy => chosen.Length > 0 ? copy.EngineName == chosen : !IsRecordedAsIncomplete(copy))
-            // An active copy that exists but counts as missing has just been restored by hand.
+            // First choice: an active copy that is marked as missing but exists, because a user has just restored it.
             .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
             throw StorageException.Missing(
@@ -134,14 +136,15 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             ? node.Description.Volumes?.Find(engineName) is { IsLocal: true }
             : node.Description.RunsImages;
 
-    /// <summary>A record for a copy that was created by hand, or that a restored state lacks.</summary>
+    /// <summary>Creates a record for a copy that was created by hand, or that a restored state lacks.</summary>
     private Volume NewRecordFor(Node node, string engineName)
     {
         var row = _draft.New(name, node, requestId) with { IsStale = true };
         return node.Description.Volumes?.Find(engineName)?.CopyOf == name ? row with { EngineName = engineName } : row;
     }
 
-    /// <summary>All active copies. If some are unavailable, only those and unused ones: healthy data stays.</summary>
+    /// <summary>Normally all active copies. If some are unavailable, only those and the unused ones are replaced, so
+    /// that healthy replicas keep their data.</summary>
     private Volume[] CopiesToReplace()
     {
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
@@ -167,8 +170,8 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     }
 
     /// <summary>
-    /// Tasks that were placed for these copies must not continue, even if their node returns later. If it returns
-    /// before the commit, the request is decided again.
+    /// Evicts the tasks that use these copies, so that they stop even if their node is down and returns later. The
+    /// version checks on the down nodes cause a retry of the request if one returns before the commit.
     /// </summary>
     private IEnumerable<Change> Evictions(Volume[] copies)
     {

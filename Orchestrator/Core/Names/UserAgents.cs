@@ -1,6 +1,7 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>Identifies the clients that translate a Compose file differently. Never use it for authorization.</summary>
+/// <summary>Tells the swarmnet CLI from the Docker CLI, because they translate a Compose file differently. Never use it
+/// for authorization.</summary>
 public static class UserAgents
 {
     /// <summary>Sent with POST requests since version 0.4.</summary>

@@ -39,7 +39,6 @@ public static class DurableFile
         FlushDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>Durably removes the file, if it exists.</summary>
     public static void Remove(string path)
     {
         if (!File.Exists(path))

@@ -9,7 +9,6 @@ public class FilterSet
 
     public IEnumerable<string> Keys => Values.Keys;
 
-    /// <summary>The values of a key; empty if the key is not filtered.</summary>
     public IReadOnlyList<string> this[string key] => Values.TryGetValue(key, out var list) ? list : [];
 
     /// <param name="pairs">validated pairs, such as <c>service=web</c></param>
@@ -21,7 +20,6 @@ public class FilterSet
         return filters;
     }
 
-    /// <summary>True if the key is not filtered, or one of its values matches.</summary>
     public bool Any(string key, Func<string, bool> matches) => this[key] is { Count: 0 } || this[key].Any(matches);
 
     public bool AnyPrefix(string key, string actual) =>

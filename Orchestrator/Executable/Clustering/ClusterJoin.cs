@@ -12,7 +12,6 @@ internal static class ClusterJoin
     private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Tries the managers in order, until one is reachable and knows the leader.</summary>
-    /// <exception cref="ApiException">the join failed</exception>
     public static async Task<NodeIdentity> RunAsync(
         JoinCommand command, JoiningHost host, HostContext context, CancellationToken ct)
     {

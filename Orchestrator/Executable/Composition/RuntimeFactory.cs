@@ -14,7 +14,7 @@ internal static partial class RuntimeFactory
     public const string Docker = "docker";
     public const string Process = "process";
 
-    /// <summary>Runs once: later starts keep the choice, to find their tasks even if the engine starts late.</summary>
+    /// <summary>The choice is made once and stored, so that a restart finds its tasks even if Docker is late.</summary>
     /// <exception cref="RuntimeException">Docker was requested but the engine does not respond</exception>
     public static async Task<string> ChooseAsync(HostContext context, CancellationToken ct)
     {

@@ -15,7 +15,7 @@ internal sealed class ProblemLoop(
 
     private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(2);
 
-    /// <summary>Expiry dates and the connections between managers change without a change of the state.</summary>
+    /// <summary>Checks are also periodic, because expiries and manager disconnects do not change the state.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     private readonly ProblemDebouncer _debouncer = new();

@@ -4,9 +4,9 @@ using Orchestrator.Manager.Sessions.Networks;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Delays (holds) stopping tasks to which nodes may still route new connections. The stop is sent once those nodes have
-/// acknowledged the new routes, or have timed out. A node without a session is awaited too: its kernel keeps routing
-/// while its daemon restarts or renews its certificate.
+/// Delays the stop of a task while nodes may still route new connections to it. The stop is sent once those nodes have
+/// acknowledged the new routes, or have timed out. Nodes without a session are awaited too, because a node's kernel
+/// keeps routing while its daemon restarts or renews its certificate.
 /// </summary>
 internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 {
@@ -18,31 +18,31 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 
     private readonly Lock _gate = new();
     private readonly Signal _added = new(clock);
-    private readonly Dictionary<TaskId, HeldStop> _held = [];
-    private readonly List<HeldStop> _stops = [];
+    private readonly Dictionary<TaskId, DelayedStop> _stopByTask = [];
+    private readonly List<DelayedStop> _stops = [];
     private RouteTable? _table;
 
-    /// <summary>Whether the stop is delayed: also while a removed service's task still serves its domains.</summary>
+    /// <summary>Whether the stop awaits route updates, or a removed service's task still serves its domains.</summary>
     public bool IsHeld(TaskId task)
     {
         lock (_gate)
-            return _held.ContainsKey(task) || _table?.ServesDuringHandover(task) == true;
+            return _stopByTask.ContainsKey(task) || _table?.ServesDuringHandover(task) == true;
     }
 
-    /// <summary>Holds the stops that are new in the next table. Call it before sessions see that table.</summary>
-    /// <param name="before">null when a leadership begins</param>
+    /// <summary>Delays the stops of tasks that the next table drains. Call it before sessions see that table.</summary>
+    /// <param name="before">null for the first table of a new leader</param>
     public void Begin(RouteTable? before, RouteTable next)
     {
         if (before is not null) // stop waiting for nodes that no longer route traffic
             foreach (var node in MapDifference.Between(before.State.Nodes, next.State.Nodes))
                 if (!MayRoute(node.After))
-                    Release(held => held.StopAwaiting(new NodeId(node.Key)));
+                    Release(stop => stop.StopAwaiting(new NodeId(node.Key)));
         foreach (var service in LeavingTasks(before, next).GroupBy(task => task.Service))
         {
             var nodes = NodesRoutingTo(service.Key, next).ToArray();
             if (nodes.Length == 0)
                 continue;
-            var stop = new HeldStop(next.Version, clock.GetTimestamp(), [.. nodes])
+            var stop = new DelayedStop(next.Version, clock.GetTimestamp(), [.. nodes])
             {
                 Tasks = [.. service.Select(task => next.State.Task(task.Id)!)],
             };
@@ -50,7 +50,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             {
                 _stops.Add(stop);
                 foreach (var task in stop.Tasks)
-                    _held[task.Id] = stop;
+                    _stopByTask[task.Id] = stop;
             }
             _added.Set();
         }
@@ -60,7 +60,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 
     /// <summary>Records that the node has applied the route table of that version.</summary>
     public void Acknowledge(NodeId node, ulong version) =>
-        Release(held => held.Version <= version && held.StopAwaiting(node));
+        Release(stop => stop.Version <= version && stop.StopAwaiting(node));
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -74,25 +74,25 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         }
     }
 
-    public void ReleaseTimedOut() => Release(held =>
+    public void ReleaseTimedOut() => Release(stop =>
     {
-        if (TimeUntilCheck(held) > TimeSpan.Zero)
+        if (TimeUntilCheck(stop) > TimeSpan.Zero)
             return false;
-        held.PendingNodes.RemoveWhere(node => TimeLeftFor(node, held) <= TimeSpan.Zero);
-        if (held.PendingNodes.Count == 0)
+        stop.PendingNodes.RemoveWhere(node => TimeLeftFor(node, stop) <= TimeSpan.Zero);
+        if (stop.PendingNodes.Count == 0)
             return true;
-        held.NextCheckAfter = clock.GetElapsedTime(held.Since) + held.PendingNodes.Min(node => TimeLeftFor(node, held));
+        stop.NextCheckAfter = clock.GetElapsedTime(stop.Since) + stop.PendingNodes.Min(node => TimeLeftFor(node, stop));
         return false;
     });
 
-    private TimeSpan TimeUntilCheck(HeldStop held) => held.NextCheckAfter - clock.GetElapsedTime(held.Since);
+    private TimeSpan TimeUntilCheck(DelayedStop stop) => stop.NextCheckAfter - clock.GetElapsedTime(stop.Since);
 
     /// <summary>The node's remaining time. Its own timeout does not run while it has no session.</summary>
-    private TimeSpan TimeLeftFor(NodeId node, HeldStop held)
+    private TimeSpan TimeLeftFor(NodeId node, DelayedStop stop)
     {
-        var totalLeft = TotalTimeout - clock.GetElapsedTime(held.Since);
+        var totalLeft = TotalTimeout - clock.GetElapsedTime(stop.Since);
         var nodeLeft = sessions.Find(node) is { } session
-            ? NodeTimeout - clock.GetElapsedTime(Math.Max(held.Since, session.Since))
+            ? NodeTimeout - clock.GetElapsedTime(Math.Max(stop.Since, session.Since))
             : NodeTimeout;
         return totalLeft < nodeLeft ? totalLeft : nodeLeft;
     }
@@ -104,7 +104,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     }
 
     /// <summary>Ends the matching delays, and wakes the sessions that must now send the stops.</summary>
-    private void Release(Func<HeldStop, bool> shouldRelease)
+    private void Release(Func<DelayedStop, bool> shouldRelease)
     {
         var nodes = new HashSet<NodeId>();
         lock (_gate)
@@ -113,14 +113,15 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
                 if (!shouldRelease(stop))
                     return false;
                 foreach (var task in stop.Tasks)
-                    if (_held.GetValueOrDefault(task.Id) == stop && _held.Remove(task.Id))
+                    if (_stopByTask.GetValueOrDefault(task.Id) == stop && _stopByTask.Remove(task.Id))
                         nodes.Add(task.NodeId!.Value);
                 return true;
             });
         sessions.Wake(nodes);
     }
 
-    /// <summary>Tasks that just stopped serving, unless only for minReadySeconds. They run until their stop.</summary>
+    /// <summary>The tasks that the next table takes out of load balancing. They keep running until the stop is sent.
+    /// Tasks that only wait for minReadySeconds are excluded, because they are not about to stop.</summary>
     private static IEnumerable<RoutedTask> LeavingTasks(RouteTable? before, RouteTable next) =>
         MapDifference.Between((before?.Routes ?? Routes.None).Services, next.Routes.Services)
             .Where(service => service.After is not null)
@@ -130,7 +131,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
                 && WasServing(task.Before, task.After, next))
             .Select(task => task.After!);
 
-    /// <summary>A task missing from the previous table may get traffic, as after an election or a reconnect.</summary>
+    /// <summary>A running task absent from the old table, as after an election or reconnect, may get traffic.</summary>
     private static bool WasServing(RoutedTask? before, RoutedTask after, RouteTable next) =>
         before is null
             ? next.State.Task(after.Id)!.Status.State == TaskState.Running
@@ -148,8 +149,8 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     private static bool MayRoute(Node? node) =>
         RouteChanges.IsReachable(node) && node!.Description.Networking is not null;
 
-    /// <summary>The held tasks of one service.</summary>
-    private sealed class HeldStop(ulong version, long since, HashSet<NodeId> awaited)
+    /// <summary>The delayed stop of one service's tasks.</summary>
+    private sealed class DelayedStop(ulong version, long since, HashSet<NodeId> awaited)
     {
         /// <summary>The version of the first table in which the tasks no longer receive traffic.</summary>
         public ulong Version => version;

@@ -38,7 +38,6 @@ internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Actio
             _watches[pid] = control.WatchDemandAsync(pid, Add, ct);
     }
 
-    /// <summary>Completes when all connections have ended.</summary>
     public Task WaitForEndAsync() => Task.WhenAll(_watches.Values);
 
     /// <returns>the services that were reported since the last call</returns>

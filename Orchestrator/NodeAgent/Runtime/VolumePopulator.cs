@@ -5,16 +5,16 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Syncs project files that a client has uploaded into a volume, but only while it holds nothing except an
-/// earlier upload. Files are never merged with data: a database does not survive a foreign file.</summary>
+/// <summary>Syncs project files that a client has uploaded into a volume, but only if the volume is empty or has just
+/// an earlier upload. Uploads are never mixed with data, because a foreign file can break a database.</summary>
 /// <param name="directory">the volume's data directory</param>
-/// <param name="entries">ordered so that each follows its folder</param>
+/// <param name="entries">the uploaded files, links and folders; each comes after its parent folder</param>
 internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntry> entries)
 {
     /// <summary>The manifest file in the volume: the last upload's digest, then a fingerprint for each entry.</summary>
     private const string ManifestName = UploadNames.Record;
 
-    /// <summary>Replaces the digest while entries of two uploads may be present.</summary>
+    /// <summary>Stored instead of the digest during a sync, when the volume may mix entries of two uploads.</summary>
     private const string Incomplete = "incomplete";
 
     private const int MaxDepth = 64;
@@ -22,11 +22,12 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
 
     private readonly string _digest = Hash(Encoding.UTF8.GetBytes(string.Concat(entries.Select(VersionOf))));
 
-    /// <summary>Entries that containers mount by subpath. Writes to a replaced or deleted one would be lost.</summary>
+    /// <summary>Paths that containers mount as subpaths. Replacing or deleting one would lose writes to it.</summary>
     public IReadOnlyCollection<string> Mounted { get; init; } = [];
 
     /// <summary>Safe to repeat after an interruption, and while other tasks use the volume.</summary>
-    /// <returns>false if the volume has data, or a task writes to an outdated file or mounts a removed entry</returns>
+    /// <returns>false if the sync is rejected or unfinished: the volume contains a task's data, a task is writing to an
+    /// outdated file, or a task mounts an entry that must be deleted</returns>
     public bool Apply(uint user, uint group)
     {
         var manifest = ReadManifest();
@@ -72,7 +73,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
 
     private static string KindAndPathOf(BundleEntry entry) => $"{(int)entry.Kind}/{entry.Name}";
 
-    /// <summary>Differs if an entry's kind, path, content or mode does.</summary>
+    /// <summary>A key that changes whenever the entry's kind, path, content or mode changes.</summary>
     private static string VersionOf(BundleEntry entry) => $"{Fingerprint(entry)}{(int)entry.Mode}";
 
     private string[] ReadManifest()
@@ -94,7 +95,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     /// <returns>the entries of the last upload; null if a task has added, changed or deleted a file</returns>
     private List<BundleEntry>? FindUploaded(string[] manifest)
     {
-        var known = manifest.Skip(1).ToHashSet(StringComparer.Ordinal);
+        var manifestFingerprints = manifest.Skip(1).ToHashSet(StringComparer.Ordinal);
         var found = new List<BundleEntry>();
         var (count, bytes) = (0, 0);
         using var root = VolumeEntry.OpenRoot(directory);
@@ -104,15 +105,15 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
             bytes += entry?.Content.Length ?? 0;
             if (entry is null || ++count > 2 * FileBundle.MaxEntries || bytes > 2 * FileBundle.MaxBytes)
                 return null;
-            if (known.Contains(Fingerprint(entry)))
+            if (manifestFingerprints.Contains(Fingerprint(entry)))
                 found.Add(entry);
             else if (entry.Kind != BundleKind.Folder) // engines create folders as mount points
                 return null;
         }
-        return manifest[0] == Incomplete || found.Count == known.Count ? found : null;
+        return manifest[0] == Incomplete || found.Count == manifestFingerprints.Count ? found : null;
     }
 
-    /// <returns>null for each entry that no upload can have</returns>
+    /// <returns>all entries below the folder; null stands for one that cannot come from an upload</returns>
     private static IEnumerable<BundleEntry?> Walk(VolumeEntry folder, string prefix, int depth)
     {
         foreach (var path in Directory.EnumerateFileSystemEntries(folder.HandlePath))
@@ -147,7 +148,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         return RandomAccess.Read(handle!, content, 0) == length ? content : null;
     }
 
-    /// <summary>Without mode and owner, which many images set when they start.</summary>
+    /// <summary>Excludes the mode and the owner, because many images change those at startup.</summary>
     private static string Fingerprint(BundleEntry entry) =>
         Hash([(byte)entry.Kind, .. Encoding.UTF8.GetBytes(entry.Name), 0, .. entry.Content]);
 

@@ -19,7 +19,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         new(TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(3), Jitter: 0.5);
     private const int AttemptsPerStep = 20;
 
-    /// <summary>The connect timeout with several managers: a host that drops packets must not cost seconds.</summary>
+    /// <summary>The connect timeout with several managers. It starts short, to skip unreachable ones quickly.</summary>
     private static readonly Backoff ConnectBackoff =
         new(TimeSpan.FromMilliseconds(500), ClusterConnector.ConnectTimeout, Jitter: 0);
 
@@ -44,14 +44,14 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// <summary>All known managers, in the order in which they are tried.</summary>
     public ImmutableArray<string> Known => [.. Volatile.Read(ref _order)];
 
-    /// <summary>A frozen manager is detected after two intervals, before its nodes miss their heartbeats.</summary>
+    /// <summary>A hung manager is detected after two pings, before its nodes miss their heartbeats.</summary>
     public TimeSpan PingInterval => Settings.HeartbeatPeriod / 2;
 
     /// <summary>The connect timeout for the current manager. It grows with each round.</summary>
     public TimeSpan ConnectTimeout =>
         _order.Count < 2 ? ClusterConnector.ConnectTimeout : ConnectBackoff.Delay(_failures / _order.Count + 1, 0);
 
-    /// <summary>The settings are from a stale leader: this node has seen a higher term, even in a past run.</summary>
+    /// <summary>Whether the sender is a deposed leader. Terms seen before a daemon restart count too.</summary>
     /// <remarks>A cluster restore starts a new incarnation, which resets the Raft terms.</remarks>
     public bool IsStale(SessionSettings settings) =>
         settings.Incarnation == Settings.Incarnation && settings.Term < Settings.Term;
@@ -72,7 +72,6 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// <summary>Thread-safe. The address is tried once, and kept only if it accepts the session.</summary>
     public void Suggest(string manager) => Volatile.Write(ref _suggested, manager);
 
-    /// <summary>Records that the current manager accepted the session.</summary>
     public void RecordSuccess()
     {
         _hasSession = true;
@@ -123,7 +122,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         return delay < shorter ? delay : shorter;
     }
 
-    /// <summary>A recovered manager waits only a few heartbeats for its nodes, so the backoff is capped.</summary>
+    /// <summary>Caps the backoff, because a recovered manager waits only a few heartbeat periods for nodes.</summary>
     private TimeSpan MaxDelay =>
         TimeSpan.FromTicks(Math.Clamp(Settings.HeartbeatPeriod.Ticks, MinCap.Ticks, Backoff.Cap.Ticks));
 }

@@ -4,7 +4,7 @@ namespace Orchestrator.Raft.Algorithm;
 /// <remarks>A leader is "busy" if its heartbeat is late but its host acknowledges data. It gets extra time.</remarks>
 internal sealed class Election(RaftState state)
 {
-    /// <summary>The request ID of a ReadIndex that only probes a silent leader. All versions respond to it.</summary>
+    /// <summary>The ID of a ReadIndex request that only probes a late leader. Every version responds to it.</summary>
     public const ulong ProbeTicket = 0;
 
     private readonly HashSet<MemberId> _granted = [];
@@ -12,8 +12,8 @@ internal sealed class Election(RaftState state)
     /// <summary>A member does not campaign while its disk is stalled or a snapshot is replacing its log.</summary>
     private bool CanCampaign => IsEligible && !state.DiskIsStalled && !state.Disk.IsInstalling;
 
-    /// <summary>Includes a member whose demotion may be uncommitted. If only it has that entry, no other member's log
-    /// is recent enough to win.</summary>
+    /// <summary>Includes a member whose demotion may be uncommitted. If only this member has the demotion entry, no
+    /// other member's log is up to date enough to win an election.</summary>
     private bool IsEligible => state.IsVoter || state.Members.Previous.IsVoter(state.Self);
 
     /// <summary>A single voter need not wait for the election timeout.</summary>
@@ -30,7 +30,7 @@ internal sealed class Election(RaftState state)
     public void Tick(Predicate<MemberId> isHostUp)
     {
         var isLeaderBusy = IsHeartbeatLate && isHostUp(state.Leader);
-        // Keep sending to the leader: a dead host is detected only by data that it does not acknowledge.
+        // Keep probing the leader: a dead host is detected only when it fails to acknowledge data.
         if (isLeaderBusy && state.Timer.SilentTicks % state.Options.HeartbeatTicks == 0)
             state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
         state.Timer.Tick(isLeaderBusy);
@@ -42,7 +42,7 @@ internal sealed class Election(RaftState state)
             state.ForgetLeader();
     }
 
-    /// <summary>A former leader rejects the probe (index 0), which ends the extra time of a busy leader.</summary>
+    /// <summary>A deposed leader rejects the probe with index 0, and then gets no more extra time.</summary>
     public void OnProbeReply(Message.ReadIndexReply reply)
     {
         if (reply.Index == 0 && reply.From == state.Leader)
@@ -86,7 +86,7 @@ internal sealed class Election(RaftState state)
             CountVote(reply.From);
     }
 
-    /// <summary>Term and vote are durable: a candidate may count its own.</summary>
+    /// <summary>Called once the term and vote are on disk. Only then may a candidate count its own vote.</summary>
     public void OnHardStateDurable()
     {
         if (state.Role == RaftRole.Candidate)

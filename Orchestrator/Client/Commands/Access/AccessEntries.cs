@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Queues;
 
 namespace Orchestrator.Client.Commands.Access;
 
-/// <summary>The catalog's entries for users, roles, namespaces and the audit log.</summary>
 internal static class AccessEntries
 {
     public static CommandEntry[] All =>

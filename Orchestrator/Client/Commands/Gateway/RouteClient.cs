@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Gateway;
 
-/// <summary>API calls for routes and the gateway's settings.</summary>
 internal static class RouteClient
 {
     private const string Settings = "/swarmnet/v1/gateway";

@@ -60,7 +60,7 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
         }
     }
 
-    /// <summary>An archive has its manifest at any position, so it must be seekable and uncompressed.</summary>
+    /// <summary>Returns a seekable, uncompressed stream, because the manifest can be anywhere in the archive.</summary>
     private static async Task<Stream> OpenAsync(Invocation run, string path, CancellationToken ct)
     {
         var input = path == "-"
@@ -119,7 +119,7 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
         ];
     }
 
-    /// <summary>A tag has one platform: this host's, if the archive has several.</summary>
+    /// <summary>Only one platform is pushed per tag: this host's architecture if present, else the first.</summary>
     private static ArchivedImage Preferred(ImmutableArray<ArchivedImage> images)
     {
         var hostArch = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";

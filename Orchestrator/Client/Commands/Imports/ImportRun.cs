@@ -104,7 +104,6 @@ internal sealed class ImportRun : IDisposable
 
     /// <param name="goal">printed after "waiting for"</param>
     /// <param name="waitReasons">returns the reasons to keep waiting; empty once the goal is reached</param>
-    /// <exception cref="CliException">the wait timed out</exception>
     public async Task WaitAsync(
         string goal, Func<CancellationToken, Task<IEnumerable<string>>> waitReasons, CancellationToken ct)
     {

@@ -64,7 +64,8 @@ internal static class ObjectImport
         }
     }
 
-    /// <summary>Compares existing secrets with their files: a no-op update is refused if the data differs.</summary>
+    /// <summary>Finds existing secrets whose data differs from their file. It sends an update with the file's data,
+    /// which changes nothing if the data is equal, and is rejected otherwise.</summary>
     private static async Task<List<ImportFinding>> FindDifferingSecretsAsync(
         ImportRun import, ImportState state, Dictionary<string, byte[]> files, CancellationToken ct)
     {

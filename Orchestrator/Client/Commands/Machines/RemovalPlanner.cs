@@ -28,7 +28,7 @@ internal static class RemovalPlanner
     /// <summary>The first version that accepts a leave request through ssh.</summary>
     private static readonly Version OldestVersion = new(0, 3);
 
-    /// <summary>The host's node. For a host that has left, that is its recorded node, if it is down.</summary>
+    /// <summary>Finds the host's node. If the host has left the cluster, its recorded node must be down.</summary>
     /// <exception cref="CliException">the host's membership is unknown, or is that of another cluster</exception>
     public static NodeDto? NodeOf(
         MachineFacts facts, InfoDto? info, IReadOnlyList<NodeDto> nodes, Func<NodeDto, bool> isRecorded)
@@ -49,7 +49,7 @@ internal static class RemovalPlanner
             : node;
     }
 
-    /// <summary>An address or alias may have passed to another host since it was recorded.</summary>
+    /// <summary>Checks the host's identity, because a recorded address or alias may have been reassigned.</summary>
     /// <param name="found">the result of <see cref="NodeOf"/></param>
     /// <param name="named">the nodes whose names or IDs led to the host</param>
     /// <exception cref="CliException">the host is not the node that the user named</exception>
@@ -63,7 +63,7 @@ internal static class RemovalPlanner
     }
 
     /// <param name="nodes">the cluster's nodes, without those that this command removes earlier</param>
-    /// <param name="volumes">the names of the volumes that have a current copy on the node</param>
+    /// <param name="volumes">the names of the volumes that have data on the node, not counting stale copies</param>
     /// <exception cref="CliException">the removal would lose the quorum, the cluster or data</exception>
     public static RemovalPlan Plan(
         NodeDto node, bool isMember, IReadOnlyList<NodeDto> nodes, IEnumerable<string> volumes, bool force)

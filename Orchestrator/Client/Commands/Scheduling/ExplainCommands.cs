@@ -6,7 +6,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>Commands that explain why tasks are placed on a node or remain pending.</summary>
 internal static class ExplainCommands
 {
     public static CliCommand BuildService() => New("service", "web", ServiceClient.Kind,

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Creates missing bind sources on this host only: elsewhere, a moved task would start without data.</summary>
+/// <summary>Creates missing bind sources, but only on this host: on others, a moved task would start empty.</summary>
 internal static class BindFolders
 {
     public static async Task CreateAsync(Invocation run, ImmutableArray<string> folders, CancellationToken ct)

@@ -4,29 +4,28 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Delays a <see cref="StepwiseDeployment"/>'s removal of called services until the stack converges.</summary>
-/// <remarks>The old tasks that call them keep serving during an update, and after a failed one.</remarks>
+/// <summary>Chooses the removed services that others still call. A <see cref="StepwiseDeployment"/> removes them only
+/// after the stack converges, because old tasks still call them during an update or after it fails.</summary>
 internal static partial class DeferredRemovals
 {
     /// <param name="kept">the stored services that stay</param>
     /// <param name="wanted">the specs that are being deployed</param>
-    /// <returns>the names of the removed services that must wait</returns>
+    /// <returns>the names of the services whose removal is deferred</returns>
     public static HashSet<string> Choose(
         IEnumerable<ServiceDto> removed, IEnumerable<ServiceDto> kept, IReadOnlyList<ServiceSpecDto> wanted)
     {
         var deferred = new HashSet<string>(StringComparer.Ordinal);
         var takenNames = wanted.SelectMany(NamesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
-        // A service cannot wait if the new ones need its resources, its data or one of its DNS names.
-        var candidates = (
-            from service in removed
-            where !MayBlock(service.Spec, wanted) && !takenNames.Overlaps(NamesOf(service.Spec))
-            from name in NamesOf(service.Spec)
-            select (name, service.Spec)).ToLookup(x => x.name, x => x.Spec, StringComparer.OrdinalIgnoreCase);
+        // A removal cannot be deferred if the new specs need the service's resources, data or DNS names.
+        var deferrableByHostName = removed
+            .Where(service => !MayBlockNewTasks(service.Spec, wanted) && !takenNames.Overlaps(NamesOf(service.Spec)))
+            .SelectMany(service => NamesOf(service.Spec), (service, name) => (Name: name, service.Spec))
+            .ToLookup(pair => pair.Name, pair => pair.Spec, StringComparer.OrdinalIgnoreCase);
         var callers = new Queue<ServiceSpecDto>(kept.SelectMany(RunningSpecs));
-        while (candidates.Count > 0 && callers.TryDequeue(out var caller))
-            foreach (var called in HostNamesIn(caller).SelectMany(word => candidates[word]))
+        while (deferrableByHostName.Count > 0 && callers.TryDequeue(out var caller))
+            foreach (var called in HostNamesIn(caller).SelectMany(host => deferrableByHostName[host]))
                 if (deferred.Add(called.Name!))
-                    callers.Enqueue(called); // it keeps running, so the services that it calls must wait too
+                    callers.Enqueue(called); // it keeps running, so the services that it calls are needed too
         return deferred;
     }
 
@@ -42,8 +41,8 @@ internal static partial class DeferredRemovals
             ? [service.Spec, previous]
             : [service.Spec];
 
-    /// <summary>A new task may be unable to start until this service releases its node's resources or data.</summary>
-    private static bool MayBlock(ServiceSpecDto spec, IReadOnlyList<ServiceSpecDto> wanted) =>
+    /// <summary>Whether the service holds reservations, host ports or data that a new task may need to start.</summary>
+    private static bool MayBlockNewTasks(ServiceSpecDto spec, IReadOnlyList<ServiceSpecDto> wanted) =>
         spec.TaskTemplate?.Resources?.Reservations
             is { NanoCpus: > 0 } or { MemoryBytes: > 0 } or { GenericResources.Count: > 0 }
         || (spec.EndpointSpec?.Ports ?? []).Any(port => port.PublishMode == "host")

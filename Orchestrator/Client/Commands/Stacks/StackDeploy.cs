@@ -93,14 +93,14 @@ internal static class StackDeploy
             await deployment.FinishAsync(ct);
         return exitCode;
 
-        // Repeated if another deployment has changed the stack since the basis: the Raft index before it was read.
+        // Retried if another deployment changes the stack after baseIndex, the Raft index at which planning began.
         async Task<(NamespaceStep, StackDeployment)> PlanAndSendAsync()
         {
             var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
             await images.PrepareAsync(plan, ct);
-            var basis = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
+            var baseIndex = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
             var diff = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
-            var attempt = new StackDeployment([diff], run.Out) { BaseIndex = basis, BuiltImages = images.Names };
+            var attempt = new StackDeployment([diff], run.Out) { BaseIndex = baseIndex, BuiltImages = images.Names };
             await attempt.ValidateAsync(isPreview, ct);
             if (isPreview)
                 return (diff, attempt);
@@ -111,9 +111,8 @@ internal static class StackDeploy
         }
     }
 
-    /// <summary>Waits unless the command is detached, and then prints the URLs.</summary>
     /// <param name="revision">see <see cref="StackWatcher.Revision"/></param>
-    /// <returns>also whether the deployment has succeeded, which it has not while canaries await promotion</returns>
+    /// <returns>the exit code, and whether the deployment has succeeded: false while canaries await promotion</returns>
     public static async Task<(int ExitCode, bool IsComplete)> WaitAsync(
         Invocation run, StackSteps steps, ulong? revision, TimeSpan? timeout, CancellationToken ct)
     {

@@ -86,7 +86,6 @@ internal static class FileMerge
             ? Merge(first, second, path)
             : later;
 
-    /// <summary>Options are not merged if the log drivers differ.</summary>
     private static YamlValue Logging(YamlValue prior, YamlValue later, string path)
     {
         if (prior is not YamlMap first || later is not YamlMap second)
@@ -95,7 +94,7 @@ internal static class FileMerge
         return driver.Length == 0 || other.Length == 0 || driver == other ? Merge(first, second, path) : later;
     }
 
-    /// <summary>Merges KEY=VALUE settings. A bare KEY is meaningful, so it replaces one with a value.</summary>
+    /// <summary>Merges KEY=VALUE settings. A later KEY without a value also replaces an earlier KEY=VALUE.</summary>
     private static YamlValue MergeKeyValues(YamlValue prior, YamlValue later, string path)
     {
         if (ShortForms.Pairs(prior) is not { } first || ShortForms.Pairs(later) is not { } second)
@@ -117,7 +116,7 @@ internal static class FileMerge
     private static YamlList Lists(YamlValue prior, YamlValue later, string path) =>
         MergeByKey(prior, later, item => item is YamlText text ? text.Text : null);
 
-    /// <summary>For lists whose order counts: a repeated item keeps its first position.</summary>
+    /// <summary>Concatenates lists whose order matters. A repeated item keeps its first position.</summary>
     private static Func<YamlValue, YamlValue, string, YamlValue> Appended(Func<YamlValue, string?> keyOf) =>
         (prior, later, _) => new YamlList(
             [
@@ -144,7 +143,7 @@ internal static class FileMerge
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
         (prior, later, _) => MergeByKey(prior, later, keyOf);
 
-    /// <summary>A secret or config replaces one with its source (as docker stack) or target (as Compose).</summary>
+    /// <summary>An entry replaces one with the same source (as in docker stack) or target (as in Compose).</summary>
     /// <param name="folder">the base of relative targets</param>
     private static Func<YamlValue, YamlValue, string, YamlValue> SecretsOrConfigs(string folder) => (prior, later, _) =>
     {

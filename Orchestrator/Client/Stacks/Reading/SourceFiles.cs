@@ -14,7 +14,6 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
     /// <summary>The variables with which each Compose file was read.</summary>
     public Dictionary<ComposeFile, ProjectVariables> Variables { get; } = [];
 
-    /// <summary>The absolute path, without a trailing separator.</summary>
     public string FullPath(string path, string folder)
     {
         var full = path == "~" || path.StartsWith("~/", StringComparison.Ordinal)

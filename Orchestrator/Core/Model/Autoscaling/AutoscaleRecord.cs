@@ -3,7 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>An autoscaled service's replica count, stored apart so that scaling adds no version or revision.</summary>
+/// <summary>An autoscaled service's replica count. Stored separately, so that scaling does not create a new version or
+/// revision of the service.</summary>
 [MessagePackObject]
 public sealed record AutoscaleRecord : IStoreObject, INamespaced
 {
@@ -17,10 +18,10 @@ public sealed record AutoscaleRecord : IStoreObject, INamespaced
 
     [Key(3)] public int Replicas { get; init; }
 
-    /// <summary>Oldest first. A decision that keeps the count records that an obstacle has begun or ended.</summary>
+    /// <summary>Oldest first. An unchanged count marks the start or end of a limit or of a metric problem.</summary>
     [Key(4)] public ImmutableArray<ScalingDecision> Decisions { get; init; } = [];
 
-    /// <summary>How long tasks took to start, kept for forecasts while the service has none.</summary>
+    /// <summary>The median startup time of tasks, kept for forecasts while the service has no running task.</summary>
     [Key(5)] public TimeSpan? StartTime { get; init; }
 
     /// <summary>Set when the service is scaled to zero.</summary>
@@ -51,7 +52,7 @@ public sealed record ScalingDecision
 
     [Key(6)] public ImmutableArray<MetricVerdict> Metrics { get; init; } = [];
 
-    /// <summary>Stored, because every version must derive the same event from a log entry.</summary>
+    /// <summary>Stored, because every swarmnet version must derive the same event from a Raft log entry.</summary>
     [Key(7)] public string Message { get; init; } = "";
 }
 

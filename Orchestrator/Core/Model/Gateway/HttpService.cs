@@ -14,8 +14,8 @@ public sealed record HttpService
     [Key(2)] public HttpPolicy Policy { get; init; } = new();
 
     /// <summary>
-    /// Applies if there are no <see cref="Scopes"/>, and in agents and proxies of version 0.3, which ignore them. It is
-    /// therefore <see cref="GatewayPolicy.Closed"/> if the scopes have an option that must not be ignored.
+    /// Used if there are no <see cref="Scopes"/>, and by agents and proxies of version 0.3, which ignore scopes. If a
+    /// scope has an option that must not be ignored, this is therefore <see cref="GatewayPolicy.Closed"/>.
     /// </summary>
     [Key(3)] public GatewayPolicy Gateway { get; init; } = new();
 
@@ -32,23 +32,23 @@ public sealed record HttpService
     /// <summary>The content of the configs that the policies name.</summary>
     [Key(8)] public ImmutableArray<GatewayPage> Pages { get; init; } = [];
 
-    /// <summary>A <see cref="ForwardAuth"/> leads here, so proxies need the tasks even without a route.</summary>
+    /// <summary>It is a <see cref="ForwardAuth"/> server, so proxies need its tasks even without a route.</summary>
     [Key(9)] public bool IsAuthServer { get; init; }
 }
 
-/// <summary>The proxy holds (queues) requests while no task accepts them. Limits count per node.</summary>
+/// <summary>How the proxy queues requests while no task accepts them. The limits apply per node.</summary>
 [MessagePackObject]
 public sealed record HoldPolicy
 {
     /// <summary>A request after this much idle time is reported to the leader at once. No idle timeout is shorter, so
-    /// the leader learns of every request that competes with scaling to zero.</summary>
+    /// the leader learns of every request that races with scaling to zero.</summary>
     public static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(5);
 
     [Key(0)] public TimeSpan Timeout { get; init; }
 
     [Key(1)] public int MaxRequests { get; init; }
 
-    /// <summary>A task is being replaced or suspended, so held requests may be waiting for it to stop.</summary>
+    /// <summary>A task is being replaced or suspended, so queued requests may be waiting for it to stop.</summary>
     [Key(2)] public bool IsInterrupted { get; init; }
 }
 
@@ -99,12 +99,12 @@ public enum CertificateSource
 [MessagePackObject]
 public sealed record HttpPolicy
 {
-    /// <summary>For the response headers of one attempt, from the end of the request; zero for none.</summary>
+    /// <summary>Time from the end of the request to the response headers, per attempt; zero for no limit.</summary>
     [Key(0)] public TimeSpan Timeout { get; init; }
 
     [Key(1)] public int Retries { get; init; }
 
-    /// <summary>Requests of one client in <see cref="RatePeriod"/>, which is also the burst; 0 for no limit.</summary>
+    /// <summary>Requests per client and <see cref="RatePeriod"/>, and also the burst size; 0 for no limit.</summary>
     [Key(2)] public int RateLimit { get; init; }
 
     [Key(3)] public TimeSpan RatePeriod { get; init; }
@@ -195,7 +195,7 @@ public sealed record NetworkPolicy
 
     [Key(3)] public long EgressBandwidth { get; init; }
 
-    /// <summary>Ports that every caller may use. A node that does not know them refuses such calls.</summary>
+    /// <summary>Ports that every caller may use. An older node ignores this field, and rejects such calls.</summary>
     [Key(4)] public ImmutableArray<int> OpenPorts { get; init; } = [];
 
     /// <param name="caller">null for a container that is not a task</param>

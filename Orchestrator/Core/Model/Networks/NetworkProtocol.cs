@@ -108,7 +108,7 @@ public sealed record RoutedNetwork
 
     [Key(13)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 
-    /// <summary>DNS returns only IPv4: IPv6 was not requested, and serves only clients of published ports.</summary>
+    /// <summary>DNS omits IPv6 addresses, because IPv6 was not requested and serves only published ports.</summary>
     [Key(14)] public bool HidesIpv6 { get; init; }
 
     /// <summary>The stack that created it; empty when none did.</summary>
@@ -205,7 +205,7 @@ public sealed record RoutedEndpoint
 
     [Key(3)] public ImmutableArray<string> Aliases { get; init; } = [];
 
-    /// <summary>The VIP of <c>primary.NAME</c>, the database primary; null without a probe that finds it.</summary>
+    /// <summary>The VIP of <c>primary.NAME</c>, the database primary; null if no probe identifies a primary.</summary>
     [Key(4)] public NetworkAddress? PrimaryAddress { get; init; }
 }
 
@@ -255,13 +255,13 @@ public sealed record RoutedTask
     /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
     [Key(14)] public string Subdomain { get; init; } = "";
 
-    /// <summary>Temporarily stopped. It <see cref="Serves"/> because its node may resume it without managers.</summary>
+    /// <summary>Temporarily stopped. It still <see cref="Serves"/>: its node can resume it without managers.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
-    /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
+    /// <summary>A replacement that is allowed to start, and may become ready while no manager is reachable.</summary>
     [Key(16)] public bool IsTakingOver { get; init; }
 
-    /// <summary>Nodes before version 0.5 use the route's own port and protocol.</summary>
+    /// <summary>Nodes before version 0.5 ignore these overrides, and use the route's port and protocol.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
     /// <summary>An old task whose replacement has not been ready long enough. Proxies use it last.</summary>

@@ -4,7 +4,6 @@ namespace Orchestrator.Core.Model;
 
 // After the handshake, these streams carry the frames of TaskChannel between the client and the agent.
 
-/// <summary>Runs a command in a task.</summary>
 [MessagePackObject]
 public sealed record ExecStreamRequest : StreamRequest
 {

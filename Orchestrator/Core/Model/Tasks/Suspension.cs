@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record Suspension
 {
-    /// <summary>Counts the task's suspensions. A node resumes each one only once, and never returns to it.</summary>
+    /// <summary>The sequence number. After a node has resumed the task, it ignores this suspension.</summary>
     [Key(0)] public int Number { get; init; }
 
     /// <summary>For example <c>volume data is being backed up</c>.</summary>

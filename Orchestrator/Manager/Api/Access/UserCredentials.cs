@@ -5,7 +5,6 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Issues and recognizes the certificates and tokens of users.</summary>
 internal static class UserCredentials
 {
     /// <summary>Lets secret scanners recognize a token.</summary>
@@ -17,7 +16,7 @@ internal static class UserCredentials
 
     public static CredentialCheck CheckOf(string digest) => (state, now) =>
     {
-        // A claim is a unique key in the store. This one maps a credential's digest to its user.
+        // Claims is the store's secondary index. This entry maps a credential's digest to its user.
         if (!state.Claims.TryGetValue(Claim.Credential(digest), out var id))
             return null;
         var user = state.All(StoredKinds.Users)[id];

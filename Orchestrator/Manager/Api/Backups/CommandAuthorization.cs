@@ -9,8 +9,8 @@ using Orchestrator.Manager.Api.TaskAccess;
 namespace Orchestrator.Manager.Api.Backups;
 
 /// <summary>
-/// Authorizes a backup's dump or restore command like an exec in the tasks that mount the matching volumes. It runs
-/// later, so the privileges allowed now are stored with it, and a task that has gained more is rejected then.
+/// Authorizes a backup's dump or restore command like an exec in the tasks that mount the matching volumes. The command
+/// runs later, so the privileges authorized now are stored with it. It never runs in a task that has gained more.
 /// </summary>
 internal static class CommandAuthorization
 {

@@ -9,17 +9,17 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>One attempt to store a stack's deployment or rollback. Its API writes run on a private (scratch) copy of
-/// the state with the caller's permissions, and reach the Raft log as one transaction, together with a stack revision
-/// (like a Helm release revision). The leader then performs the rollout, and prunes: it removes what the stack no
-/// longer has. A one-shot is a job, such as a migration.</summary>
+/// <summary>One attempt to store a stack's deployment or rollback. Its API writes first run on <see cref="Scratch"/>, a
+/// private copy of the state, with the caller's permissions. They are then committed as one Raft transaction, together
+/// with a stack revision (like a Helm release revision). Afterwards the leader performs the rollout, and prunes the
+/// objects that the stack no longer defines.</summary>
 internal sealed class DeploymentCommit
 {
     private readonly ManagerContext _manager;
     private readonly string _stack;
     private readonly List<string> _namespaces;
 
-    /// <param name="namespaces">the stored names of the namespaces with the stack's objects</param>
+    /// <param name="namespaces">the namespaces that contain the stack's objects, by their stored names</param>
     public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
     {
         ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
@@ -55,7 +55,7 @@ internal sealed class DeploymentCommit
         {
             var before = Scratch.Start.In(ns);
             RequireNoOneShot(before);
-            // A route moves to another service only once that is ready. Updates wait for running one-shot tasks.
+            // A route moves to another service only once that service is ready. Updates wait for running jobs.
             Scratch.Apply(RouteTakeovers.Begin(before, Scratch.State.In(ns), _stack, [.. services[ns]]));
             Scratch.Apply(OneShots.WaitForRunning(before, Scratch.State.In(ns), _stack));
             AddWarnings(before, Scratch.State.In(ns));
@@ -68,26 +68,28 @@ internal sealed class DeploymentCommit
     }
 
     /// <summary>Whether a stack revision is recorded. The stack of <c>swarmnet apply</c> has none.</summary>
-    /// <remarks>A caller who cannot change services must not supersede the deployments of others.</remarks>
+    /// <remarks>Nor is one recorded for a caller who cannot update services, because a new revision would supersede the
+    /// deployments of other users.</remarks>
     private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
-    /// <summary>Undoes the pruning, so that old objects stay until the rollout ends. A removal is applied again if its
-    /// namespace has no rollout to await, or if another service takes over its data or a host port.</summary>
+    /// <summary>Undoes the prune writes in the scratch state, so that old objects stay until the rollout ends. An
+    /// object is still removed at once if its namespace has no rollout to wait for, or if it is a service whose data or
+    /// host port another service takes over.</summary>
     /// <returns>the deferred removals, by namespace</returns>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
-        var deferring = _namespaces.Where(ns => RecordsRevisionIn(ns)
+        var deferringNamespaces = _namespaces.Where(ns => RecordsRevisionIn(ns)
             && Pruning.MustWaitFor(Scratch.Start.In(ns), Scratch.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
-        foreach (var index in deferring.Count == 0 ? [] : search.UndoPruning())
+        foreach (var index in deferringNamespaces.Count == 0 ? [] : search.UndoPruning())
         {
             var write = writes[index];
-            var removed = deferring.Contains(write.Namespace) ? write.RemovedFrom(Scratch.State) : null;
-            var mustPrecede = removed is Service service && Pruning.MustRemoveAtOnce(
+            var removed = deferringNamespaces.Contains(write.Namespace) ? write.RemovedFrom(Scratch.State) : null;
+            var mustRemoveAtOnce = removed is Service service && Pruning.MustRemoveAtOnce(
                 Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
-            if (removed is not null && !mustPrecede)
+            if (removed is not null && !mustRemoveAtOnce)
             {
                 Deferred.Add(index);
                 removals.Add((write.Namespace, new() { Table = Change.TableOf(removed), Key = removed.Key }));
@@ -98,7 +100,7 @@ internal sealed class DeploymentCommit
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }
 
-    /// <summary>An update can wait for a one-shot task, such as a migration, but an immediate removal cannot.</summary>
+    /// <summary>Rejects the immediate removal of a service while a job, such as a migration, is running.</summary>
     private void RequireNoOneShot(StateSnapshot before)
     {
         if (_stack == StackLabels.Applied

@@ -16,7 +16,6 @@ internal static class NetworkDiagnosis
 
     private const int MaxListed = 10;
 
-    /// <summary>Reports only route conflicts if the cluster uses no networks.</summary>
     public static IEnumerable<Finding> Of(StateSnapshot state)
     {
         if (state.Cluster is not { } cluster || !NodeProblems.UsesNetworks(state))

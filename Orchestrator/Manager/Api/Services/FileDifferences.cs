@@ -48,7 +48,6 @@ internal static class FileDifferences
 
     private static (string Name, string Target) KeyOf(FileReference item) => (item.Name, item.Target);
 
-    /// <summary>Omits the target, mode and owner if they have their default values.</summary>
     private static string Text(StateSnapshot state, FileReference item)
     {
         var file = state.Secrets.GetValueOrDefault(item.Id.Value)

@@ -130,7 +130,6 @@ internal sealed class TransferRelay : IAsyncDisposable
         }
     }
 
-    /// <summary>Records the first error, and cancels the transfer.</summary>
     private Task FailAsync(TransferEnd end, string error, bool isFatal)
     {
         UpdateStatus(status =>

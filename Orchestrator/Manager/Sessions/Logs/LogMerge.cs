@@ -57,7 +57,6 @@ internal static class LogMerge
     };
 }
 
-/// <summary>One node's part of a merged log.</summary>
 /// <param name="Lines">received, and not yet merged</param>
 internal sealed record NodeLog(NodeId Node, ImmutableArray<TaskId> Tasks, Channel<LogLine> Lines)
 {

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Routing for Kubernetes workloads: their ports belong to Services, and change without new pods.</summary>
+/// <summary>Routing for Kubernetes workloads. Services define their ports, which can change without new pods.</summary>
 internal static class WorkloadPorts
 {
     /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>
@@ -17,12 +17,12 @@ internal static class WorkloadPorts
         return service.IngressPorts;
     }
 
-    /// <summary>A revision has published a port: its open connections need routes even after the port moves.</summary>
+    /// <summary>Whether any revision published a port. Open connections need routes even if the port moves.</summary>
     public static bool MayHaveConnections(StateSnapshot state, Service? service) =>
         service is not null && WorkloadUpdates.AppliesTo(service.Spec) && state.RevisionsOf(service.Id).Any(
             revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);
 
-    /// <summary>Omits the IPv6 addresses that a task did not get, because it started with no published port.</summary>
+    /// <summary>Omits the IPv6 addresses that a task lacks because it started before any port was published.</summary>
     public static ImmutableArray<NetworkAddress> ReachableAddresses(
         StateSnapshot state, ServiceTask task, Service? service, ImmutableArray<NetworkAddress> addresses)
     {

@@ -4,8 +4,8 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 
 namespace Orchestrator.Manager.Sessions.Secrets;
 
-/// <summary>Tracks the secrets and configs ("files") that an agent holds: only those of its node's tasks. They are
-/// immutable, so comparing IDs is enough.</summary>
+/// <summary>Tracks which secrets and configs ("files") an agent has. An agent gets only the files of its node's tasks.
+/// Files are immutable, so comparing IDs is enough.</summary>
 /// <param name="known">the files that the agent has from an earlier session</param>
 internal sealed class SessionFiles(IEnumerable<FileId> known)
 {
@@ -18,7 +18,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     private TaskMap? _tasks;
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
-    /// <param name="hasDrivers">the agent supports secret drivers; 0.2 would treat such a secret as empty</param>
+    /// <param name="hasDrivers">the agent supports secret drivers; version 0.2 would see an empty secret</param>
     public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool hasDrivers = false)
     {
         var tasks = state.TasksOn(node);

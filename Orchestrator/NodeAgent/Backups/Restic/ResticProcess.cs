@@ -29,7 +29,7 @@ internal sealed class ResticProcess(
 {
     private const int MaxErrorLines = 8;
 
-    /// <summary>A process that only retries requests and refreshes its lock reads less than this.</summary>
+    /// <summary>The bytes read that count as progress. Retrying requests and refreshing the lock reads fewer.</summary>
     private const int MinProgressBytes = 256 * 1024;
 
     /// <summary>The disk space kept free for the node's other tasks; at most 5 % of the disk.</summary>
@@ -177,7 +177,7 @@ internal sealed class ResticProcess(
             {
                 var permanent = ResticOutput.PermanentError(line);
                 if (permanent is not null)
-                    process.Kill(); // it has no lock yet
+                    process.Kill(); // safe, because restic has not locked the repository yet
                 lines.Enqueue(Redacted(permanent ?? line));
                 if (lines.Count > MaxErrorLines)
                     lines.Dequeue();

@@ -10,7 +10,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
     private readonly Dictionary<(NetworkId, string), int> _viewKeys = [];
     private readonly Dictionary<(NetworkId, string), Dictionary<string, NamedAddresses>> _unqualified = [];
 
-    /// <summary>The names that every client on the network may use. Call it before <see cref="ViewKeyOf"/>.</summary>
+    /// <summary>Builds the names that all clients can resolve. Call it before <see cref="ViewKeyOf"/>.</summary>
     public Dictionary<string, NamedAddresses> QualifiedNamesOn(RoutedNetwork network)
     {
         var services = view.Services.Values.ToLookup(service => service.Namespace);
@@ -25,8 +25,9 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
         return names;
     }
 
-    /// <summary>The DNS table's key for the client's view, added on first use. Negative, unlike a network's.</summary>
-    /// <param name="ns">the client's namespace; null until the managers report it: no unqualified names then</param>
+    /// <summary>Returns the key of the client's view in the DNS table, and creates the view on first use. View keys are
+    /// negative, so that they cannot collide with network numbers.</summary>
+    /// <param name="ns">the client's namespace; while it is unknown (null), only qualified names resolve</param>
     public int ViewKeyOf(RoutedNetwork network, string? ns)
     {
         if (!network.IsShared || ns is null)
@@ -35,7 +36,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
             return number;
         var (common, names) = (table.Networks[network.Number], _unqualified.GetValueOrDefault((network.Id, ns)) ?? []);
         var suffix = SuffixOf(ns);
-        // IsTask marks the names that reverse lookups return. In its own namespace, a client gets the unqualified ones.
+        // Reverse lookups return the IsTask names. Within the client's namespace, those must be the unqualified ones.
         foreach (var (name, addresses) in common.Names)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
                 ? addresses with { IsTask = false }

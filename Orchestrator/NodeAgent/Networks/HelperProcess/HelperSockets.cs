@@ -13,7 +13,6 @@ internal static class HelperSockets
     private const int SocketLevel = 1;
     private const int ReusePort = 15;
 
-    /// <exception cref="NetworkException">the socket cannot be opened</exception>
     internal static Socket OpenDns(string router, SocketType type)
     {
         var socket = NamespaceThread.OpenSocket(router, type);

@@ -5,13 +5,13 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks.Standalone;
 
-/// <summary>Reports standalone containers' DNS names, read from the engine: network drivers do not get them.</summary>
+/// <summary>Reports the DNS names of standalone containers. Only the engine knows them, not a network driver.</summary>
 internal sealed partial class StandaloneDnsNames(AgentContext agent, StandaloneAttacher attacher, KnownNetworks known)
 {
-    /// <summary>All containers are checked this often, for renames. In between, only those without a name.</summary>
+    /// <summary>How often all containers are checked for renames. In between, only unnamed ones are checked.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>Grows linearly while a container is starting, which usually takes less than a second.</summary>
+    /// <summary>The retry delay grows by this step while a container starts, usually for under a second.</summary>
     internal static readonly TimeSpan RetryStep = TimeSpan.FromMilliseconds(40);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestNames");

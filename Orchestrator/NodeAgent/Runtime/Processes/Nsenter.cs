@@ -2,7 +2,6 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Builds the command prefix that enters a task's namespaces.</summary>
 internal static class Nsenter
 {
     /// <summary>Part of util-linux.</summary>

@@ -27,13 +27,13 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
                 RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
     }
 
-    /// <summary>The shim writes a file after the task has ended, which would outlast an earlier cleanup.</summary>
+    /// <summary>Call this before deleting the task's files: the shim writes one more after the task ends.</summary>
     internal Task WaitForShimAsync(ProcessPlan plan, CancellationToken ct) =>
         RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { } run
             ? EndsWithinAsync(() => run.IsShimAlive, ShimExitTimeout, ct)
             : Task.CompletedTask;
 
-    /// <summary>Kills the process group; the shim kills the rest. Without a shim, also kills the leftovers.</summary>
+    /// <summary>Kills the process group. The shim kills any other processes; if it is dead, this method does.</summary>
     internal void Kill(ProcessPlan plan)
     {
         Signal(plan, LibC.SIGKILL);
@@ -41,7 +41,6 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
             KillLeftovers(plan);
     }
 
-    /// <summary>Kills the members of the task's cgroups, and processes with its ID in their environment.</summary>
     internal static void KillLeftovers(ProcessPlan plan)
     {
         var cgroup = new TaskCgroup(plan.Cgroups);
@@ -55,7 +54,7 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
 
     private void Signal(ProcessPlan plan, int signal)
     {
-        // Checked right before: a pid that now belongs to another process must not get the signal.
+        // Check right before signalling, because the pid may have been reused by another process.
         if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { IsTaskAlive: true } run)
             return;
         if (LibC.kill(-run.Pid, signal) != 0 && Errno.Last != Errno.ESRCH)

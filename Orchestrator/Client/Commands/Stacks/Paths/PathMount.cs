@@ -3,8 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>A relative bind mount source of a Compose file. It is replaced by a volume, by an upload (a secret that
-/// holds its files), or by a volume that the upload fills.</summary>
+/// <summary>The source of a relative bind mount in a Compose file. A deployment replaces it with a volume, with an
+/// upload (a secret that contains the local files), or with a volume that is populated from an upload.</summary>
 /// <param name="Volume">null for a read-only upload</param>
 internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, string? Volume)
 {
@@ -15,10 +15,10 @@ internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, strin
         .Add(UploadNames.PathLabel, Name);
 }
 
-/// <summary>Where a container sees a <see cref="PathRoot"/>, or a part of it.</summary>
+/// <summary>A container's mount of a <see cref="PathRoot"/>, or of a subpath of it.</summary>
 internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, string Subpath)
 {
-    /// <summary>Adds nested mounts' mount points to the upload: Docker cannot create them if it is read-only.</summary>
+    /// <summary>Adds nested mount points to the upload, because Docker cannot create them if it is read-only.</summary>
     public void AddMountPoints(List<PathMount> all)
     {
         var container = Use.Container;
@@ -45,7 +45,7 @@ internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, stri
         if (secret is not null)
         {
             var file = owner with { Name = UploadNames.Target + Target };
-            // No automatic rotation, so that all new files and the new image arrive in one revision.
+            // Automatic secret rotation is off, so that the new files and the new image arrive in one revision.
             var reference = new SecretReferenceDto { SecretName = secret, File = file, Follow = false };
             container.Secrets = [.. container.Secrets ?? [], reference];
         }
@@ -54,9 +54,9 @@ internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, stri
         var subpath = Root.IsFile ? Path.GetFileName(Root.Name) : Subpath;
         var options = new VolumeOptionsDto
         {
-            // World-writable, because it is not known which user writes to an empty folder. An upload has its own mode.
+            // World-writable, because the user who writes to an empty folder is unknown. An upload sets its own mode.
             Labels = Root.Labels.Add(ContainerOptions.WorldWritableLabel, "true"),
-            // Files from the image would count as data.
+            // Files copied from the image would be mistaken for a task's data.
             NoCopy = secret is not null || subpath.Length > 0 || Use.Mount.ReadOnly,
             Subpath = subpath.Length > 0 ? subpath : null,
         };

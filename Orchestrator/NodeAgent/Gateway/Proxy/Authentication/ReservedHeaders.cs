@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
-/// <summary>Headers whose origin a task cannot verify. Removed even on public paths, or from a trusted proxy.</summary>
+/// <summary>Removes headers that a client could spoof, even on public paths or behind a trusted proxy.</summary>
 internal sealed class ReservedHeaders
 {
     /// <summary>Some frameworks prefer these to the request's own path.</summary>

@@ -18,13 +18,13 @@ internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
 
     public bool HasExpired => _source.IsCancellationRequested;
 
-    /// <summary>Keeps its value once the deadline has expired.</summary>
+    /// <summary>Whether the client's timeout is running. After expiry, it tells which timeout expired.</summary>
     public bool WaitsForClient { get; private set; }
 
-    /// <summary>The response has begun, so only an outage (no task is left) can make the deadline expire.</summary>
+    /// <summary>The response has begun, so the deadline expires only if the service loses all its tasks.</summary>
     public bool IsStreaming { get; private set; }
 
-    /// <param name="taskTimeout">zero for none; null for no client timeout either</param>
+    /// <param name="taskTimeout">zero disables the task's timeout; null disables the client's timeout too</param>
     public CancellationToken Start(TimeSpan? taskTimeout)
     {
         if (!_source.TryReset())
