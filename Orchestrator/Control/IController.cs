@@ -59,7 +59,6 @@ public sealed record Decision(ImmutableArray<Change> Changes, DateTimeOffset? Wa
     public static Decision Nothing { get; } = new([], null);
 }
 
-/// <summary>All inputs of a reconciler.</summary>
 public sealed record ReconcileContext(StateSnapshot State, DateTimeOffset Now, IdSource Ids)
 {
     public UsageSnapshot Usage { get; init; } = UsageSnapshot.Empty;

@@ -28,7 +28,6 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
         _new.Add(read);
     }
 
-    /// <summary>Requests a read index for all new reads, if there is a leader.</summary>
     public void Request(RaftCore core, long now)
     {
         if (_new.Count == 0 || core.Leader.IsNone)

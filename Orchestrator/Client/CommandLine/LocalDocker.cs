@@ -31,5 +31,4 @@ internal static class LocalDocker
     }
 }
 
-/// <param name="Variables">added to the environment</param>
 internal sealed record DockerCall(string[] Arguments, IEnumerable<KeyValuePair<string, string>>? Variables = null);

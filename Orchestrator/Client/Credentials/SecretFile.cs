@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Credentials;
 
-/// <summary>Files that hold passwords.</summary>
 internal static class SecretFile
 {
     private const UnixFileMode OwnerOnly =

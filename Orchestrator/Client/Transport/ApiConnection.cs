@@ -183,7 +183,6 @@ internal static class ApiConnection
         };
     }
 
-    /// <summary>The daemon's socket exists, but accepts no connections.</summary>
     public static CliException NotAccepting(ApiAddress address) =>
         Unresponsive(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
 

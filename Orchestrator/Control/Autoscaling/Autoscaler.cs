@@ -38,7 +38,6 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     /// <summary>Data that is missing for this long restarts the window for scaling down.</summary>
     private static readonly TimeSpan LongGap = TimeSpan.FromSeconds(15);
 
-    /// <summary>The highest recommendation in the scale-down stabilization window.</summary>
     private readonly SlidingMaximum _highestRecommendation = new(policy.Down.Window);
 
     /// <summary>The lowest recommendation in the scale-up window, stored as negated counts.</summary>
@@ -47,13 +46,13 @@ public sealed class Autoscaler(AutoscalePolicy policy)
     private readonly ScalingRates _rateLimits = new(policy);
     private ScalingInput? _last;
 
-    /// <summary>Null while there is data. MinValue, at the start and at zero replicas, counts as a long gap.</summary>
+    /// <summary>Null while there is data. MinValue (at startup and at zero replicas) counts as a long gap.</summary>
     private DateTimeOffset? _dataMissingSince = DateTimeOffset.MinValue;
 
-    /// <summary>Counts a change from before this instance existed against the rates. Call it oldest first.</summary>
+    /// <summary>Counts a decision of an earlier instance against the rate limits. Replay the oldest first.</summary>
     public void Replay(ScalingDecision decision) => _rateLimits.Add(decision.At, decision.To - decision.From);
 
-    /// <summary>Time must not go back. The caller may ignore the result: only changes in the input count.</summary>
+    /// <summary>Time must not go back. Rate limits count observed changes, so the result may be ignored.</summary>
     public ScalingDecision Decide(ScalingInput input)
     {
         if (_last is not null)
@@ -141,7 +140,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         // A metric without data recommends the current count, which is no evidence that so many tasks are needed.
         if (!lacksData || measured > current)
             _highestRecommendation.Add(now, measured);
-        // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.
+        // A forecast that adds tasks holds them for a whole window. One that only prevents a scale-down does not.
         _highestRecommendation.Add(now, input.ForecastMinimum > current ? input.ForecastMinimum : 0);
         _negatedLowestRecommendation.Add(now, -measured);
         var raised = Math.Max(current, -_negatedLowestRecommendation.At(now));

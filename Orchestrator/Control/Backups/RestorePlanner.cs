@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The options that a restore request gives. The functions throw the API's own errors.</summary>
+/// <summary>The options of a restore request. The API supplies the callbacks, which throw its exceptions.</summary>
 /// <param name="Node">the name or id of the target node; null for the default</param>
 /// <param name="RequireFormat">refuses the named feature until the cluster has that Raft log format version</param>
 public sealed record RestoreOptions(
@@ -13,13 +13,14 @@ public sealed record RestoreOptions(
     Action<int, string> RequireFormat);
 
 /// <summary>
-/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. The
-/// command runs in the running task, on a new copy (an instance of the volume on one node), or in a temporary (scratch)
-/// service. A slot template, such as <c>db-{{.Task.Slot}}</c>, names the volumes of all replicas of a database. Pure.
+/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. A copy
+/// is a volume's data on one node. A dump is loaded into the current copy or a new one, by the volume's own service or
+/// by a temporary "scratch" service. A slot template, such as <c>db-{{.Task.Slot}}</c>, is a name pattern that covers
+/// the volumes of all replicas of a database. Pure.
 /// </summary>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
 {
-    /// <summary>Unfinished restores in each namespace.</summary>
+    /// <summary>The limit on unfinished restores in each namespace.</summary>
     private const int MaxRestores = 16;
 
     private readonly Volume[] _copies = BackupCatalog.ActiveCopies(state, ns, name);
@@ -28,7 +29,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
 
     public void RequireNoConflict()
     {
-        // A volume that is only restored along with another one can be restored again afterwards.
+        // Of several volumes that are restored together, only the first counts. The others may be restored again.
         var unfinished = state.All(StoredKinds.BackupRuns).Values
             .Where(run => run is { IsRestore: true, IsFinished: false, IsFirst: true });
         if (unfinished.Any(run => run.Volume == name))
@@ -43,7 +44,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     public string PolicyVolume(string source) =>
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
-    /// <returns>the source's task, as the scratch service's template, if no service uses the target; or null</returns>
+    /// <returns>the task that writes to the source, if no service mounts the target; otherwise null</returns>
     public ServiceTask? TaskToCloneForScratch(string source) => state.Format >= Formats.Version05
         && source != name && !BackupPolicy.IsTemplate(name)
         && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
@@ -59,10 +60,11 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { IsAlone = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
     }
 
-    /// <summary>Uses the backup policy's restore command, with its author's permissions and not the caller's.</summary>
+    /// <summary>Uses the backup policy's restore command, which runs with the policy author's permissions.</summary>
     public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? taskToClone)
     {
-        // The target's policy wins for its own backups, and for a slot template, which always needs a dump command.
+        // Prefer the target's policy if the request names no other backup, or if the target is a slot template,
+        // which always needs a restore command.
         var prefersTarget = options is { HasSource: false, HasRepository: false } || BackupPolicy.IsTemplate(name);
         var sourcePolicy = prefersTarget || taskToClone is not null ? _catalog.PolicyOf(ns, run.Source) : null;
         var policy = prefersTarget ? _catalog.PolicyOf(ns, name) ?? sourcePolicy : sourcePolicy;
@@ -78,7 +80,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
 
     public BackupRun InScratchService(BackupRun run, ServiceTask model)
     {
-        // The source's node has the image, and a repository that is a local folder.
+        // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
         var sourceNode = options.Node is null && model.NodeId is { } id ? state.Node(id) : null;
         var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : RequireTargetNode();
         return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
@@ -87,13 +89,13 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     public BackupRun Place(BackupRun run) => PlaceReplicaDump(run)
         ?? (run.Settings.Command.IsEmpty ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run));
 
-    /// <summary>Restores a dump through one replica, which passes it on to the others.</summary>
-    /// <returns>the run of the slot template; null if the request is for one volume</returns>
+    /// <summary>Loads a dump into one database replica, which replicates it to the others.</summary>
+    /// <returns>the run for the whole slot template; null if the request restores a single volume</returns>
     private BackupRun? PlaceReplicaDump(BackupRun run)
     {
         var template = _catalog.BackupNameOf(ns, name);
         var isOneReplica = template != name;
-        // One replica with a source but no command is an ordinary restore of that volume.
+        // A request that names one replica and a source, but no command, is an ordinary restore of that volume.
         if (!BackupPolicy.IsTemplate(template) || (isOneReplica && options is { HasSource: true, HasCommand: false }))
             return null;
         RequireDumpFor(template, isOneReplica, hasCommand: !run.Settings.Command.IsEmpty);
@@ -111,7 +113,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run;
     }
 
-    /// <param name="hasCommand">from the request or the policy; <c>options.HasCommand</c> is only the request's</param>
+    /// <param name="hasCommand">the request or the backup policy supplies a restore command</param>
     private void RequireDumpFor(string template, bool isOneReplica, bool hasCommand)
     {
         var isExplicitDump = hasCommand && (options.HasSource || options.HasRepository);
@@ -124,7 +126,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
     }
 
-    /// <summary>A replica must be available, be the named one, and have a task that can run the command.</summary>
+    /// <summary>Throws unless a replica can run the command. If the request names a replica, it must match.</summary>
     private void RequireUsableReplica(BackupRun run, string template, bool isOneReplica)
     {
         var assigned = new ReplicaRun(state, run).Assign();
@@ -141,8 +143,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
 
     /// <summary>
-    /// If the volume is lost, or a node is named and no task is ready, the dump goes into an empty copy. Otherwise it
-    /// goes into a duplicate of the files, so that a failure can be undone, or as a last resort into the running task.
+    /// If the volume is lost, or the request names a node and no task is ready, the dump is loaded into an empty copy.
+    /// Otherwise it is loaded into a duplicate, so that a failure can be undone, or in place if that is impossible.
     /// </summary>
     private BackupRun PlaceDump(BackupRun run)
     {
@@ -161,7 +163,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             : run;
     }
 
-    /// <summary>Never for a database replica: it must stay connected to the others, to pass the dump on.</summary>
+    /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump.</summary>
     private bool CanDuplicate(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;

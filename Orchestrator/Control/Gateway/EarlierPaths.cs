@@ -7,14 +7,14 @@ namespace Orchestrator.Control.Gateway;
 /// paths. A route is a host and a path prefix, like a rule of an Ingress. Pure.</summary>
 internal static class EarlierPaths
 {
-    /// <summary>Adds the earlier routes that the update of the task template has dropped. A route stays removed if a
-    /// later update removed it, another service owns it, or its whole host was dropped and is free to take.</summary>
+    /// <summary>Restores the routes that were removed by the update that last changed the task template. Skips a route
+    /// if another service owns it or its whole host was removed. A later update's removals are not undone.</summary>
     /// <param name="spec">the service's spec, as adjusted for routing so far</param>
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
         var routes = GatewayOptions.RoutesOf(spec);
-        var templateSpec = state.Revision(service.Id, service.TemplateRevision)!.Spec; // as of that update
-        var notDropped = routes.Concat(GatewayOptions.RoutesOf(templateSpec));
+        var specAtTemplateChange = state.Revision(service.Id, service.TemplateRevision)!.Spec;
+        var notDropped = routes.Concat(GatewayOptions.RoutesOf(specAtTemplateChange));
         var dropped = GatewayOptions.Domains.Of(earlier)
             .ExceptBy(notDropped.Select(GatewayOptions.NameOf), GatewayOptions.NameOf).Where(MayRestore).ToList();
         return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped.Select(WithNewPort)));
@@ -22,7 +22,8 @@ internal static class EarlierPaths
         bool MayRestore(HttpRoute route) => routes.Any(other => other.Host == route.Host)
             && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
 
-        // A route has the port of the newest tasks. The ports of older tasks are looked up by the route's name.
+        // A route must name the newest tasks' port; older tasks' ports are looked up by the route's name. The lists
+        // are passed in reverse order, so that EarlierRouteOf finds the current route that matches an earlier one.
         HttpRoute WithNewPort(HttpRoute route) => route with
         {
             Port = TargetPorts.EarlierRouteOf(route, GatewayOptions.Domains.Of(earlier),
@@ -30,7 +31,7 @@ internal static class EarlierPaths
         };
     }
 
-    /// <summary>Restores the earlier strip-prefix option, both the service's and the overrides of its routes.</summary>
+    /// <summary>Restores the earlier strip-prefix option: its service-wide value and per-route overrides.</summary>
     public static ServiceSpec WithStripPrefixOf(ServiceSpec spec, ServiceSpec earlier)
     {
         var option = GatewayOptions.StripPrefix;
@@ -38,7 +39,7 @@ internal static class EarlierPaths
         var earlierOverrides = RouteOptions.Scoped.Of(earlier).Where(item => item.Option == option).ToList();
         var isUnchanged = option.Of(spec) == option.Of(earlier)
             && overrides.Where(item => item.Option == option).SequenceEqual(earlierOverrides);
-        // If no earlier route had a path, the option can only be meant for a new route.
+        // If no earlier route had a path prefix to strip, the new value affects only new routes, so it is kept.
         if (isUnchanged || GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0))
             return spec;
         var labels = spec.Labels.Remove(option.Label);

@@ -52,7 +52,6 @@ internal static class JobTasks
             plan.TryEvict(task, StopCause.RunEnded, "the job was scaled down");
     }
 
-    /// <summary>Creates tasks for slots that are neither taken nor complete, up to the concurrency limit.</summary>
     private static void FillFreeSlots(TaskPlan plan, ServiceMode mode, JobRun run)
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Nodes;
 /// <summary>Evicts tasks that a node may no longer run, whenever the node changes.</summary>
 public sealed class NodeController : IController
 {
-    /// <summary>A blocked eviction polls: no trigger fires when a replica becomes ready or a restore ends.</summary>
+    /// <summary>Retries blocked evictions, as no trigger fires when a replica gets ready or a restore ends.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public string Name => "nodes";
@@ -34,7 +34,7 @@ public sealed class NodeController : IController
             ? []
             : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
-    /// <summary>A task that started after its drained node was reconciled is not yet marked for eviction.</summary>
+    /// <summary>The drained node of a task that started too late to be marked for eviction; otherwise null.</summary>
     private static string? DrainedNodeOf(StateSnapshot state, string key) =>
         state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
             && task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
@@ -79,7 +79,7 @@ public sealed class NodeController : IController
             .Concat(cancelledMoves);
     }
 
-    /// <summary>A global (pinned) task needs the mark only for the deadline that overrides its budget.</summary>
+    /// <summary>A global task is marked only to start the drain deadline, which overrides its budget.</summary>
     private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
         && (task.PinnedNode is null || NodeFitness.IsProtectedFromDrain(state, task))

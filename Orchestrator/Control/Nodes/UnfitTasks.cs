@@ -11,8 +11,9 @@ namespace Orchestrator.Control.Nodes;
 internal sealed record UnfitTask(ServiceTask Task, StopCause Cause, string Reason);
 
 /// <summary>
-/// Finds the tasks to evict after a node change: first those whose constraints are unmet or whose generic resource (a
-/// GPU, say) is gone. If the node is still over capacity, evicts by lowest priority, then youngest, if it helps. Pure.
+/// Finds the tasks to evict after a node change: those with an unmet constraint or a lost generic resource, such as
+/// a GPU. While the node is still over capacity, adds tasks that use the exceeded resource, lowest priority
+/// first, then youngest first. Pure.
 /// </summary>
 public static class UnfitTasks
 {
@@ -58,7 +59,7 @@ public static class UnfitTasks
             && state.Nodes.Values.Any(node => node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null);
     }
 
-    /// <summary>A disruption budget keeps an unfit task with no other node: its disruption would never end.</summary>
+    /// <summary>A disruption budget blocks an eviction that would be permanent, because no other node fits.</summary>
     public static bool IsKeptByBudget(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
 

@@ -11,7 +11,7 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
 {
     private readonly Dictionary<ServiceId, string?> _reasons = [];
 
-    /// <summary>A primary that is not ready does not wait: it may use the budget that the standbys need.</summary>
+    /// <summary>An unready primary does not wait: it may use up the disruption budget that standbys need.</summary>
     /// <param name="tasks">tasks that stop together</param>
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IEnumerable<ServiceTask> tasks) => tasks

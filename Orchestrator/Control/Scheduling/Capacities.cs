@@ -3,7 +3,6 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>A node's allocatable resources.</summary>
 public static class Capacities
 {
-    /// <summary>Subtracts the system reservation, then applies the overcommit.</summary>
     public static NodeResources Of(NodeDescription node, double overcommit) =>
         overcommit <= 0 && node.Reserved is { NanoCpus: 0, MemoryBytes: 0 }
             ? node.Resources

@@ -97,7 +97,6 @@ public sealed class SchedulingRequest
     /// <summary>The node must support networking, even for node-local networks.</summary>
     public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
-    /// <summary>The features that the node's agent must support.</summary>
     public AgentAbilities RequiredAbilities { get; }
 
     /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
@@ -112,7 +111,6 @@ public sealed class SchedulingRequest
     /// <summary>The node attributes to spread over, as in Docker's <c>--placement-pref</c>; outermost first.</summary>
     public ImmutableArray<NodeAttribute> SpreadKeys { get; }
 
-    /// <param name="level">an index into <see cref="SpreadKeys"/></param>
     public string SpreadValueOf(Node node, int level) => SpreadKeys[level].ValueOf(node) ?? "";
 
     public int UnmetSoftCount(Node node)

@@ -10,8 +10,8 @@ internal static class VolumeDrains
         Draining.MoveRequestOf(node) is not null && task.PinnedNode is null // only global tasks are pinned
         && (HasDataOn(state, node, task) || SharesWithKeptTask(state, node, task));
 
-    /// <summary>Despite the node's availability or full disk, a task may be placed there if its data is.</summary>
-    /// <remarks>Otherwise a backup or a failed move would leave the task stopped.</remarks>
+    /// <summary>Whether a task may return to its data on a node that is paused, drained or out of disk space.</summary>
+    /// <remarks>Without this, a task that was stopped for a backup or a failed move could not restart.</remarks>
     public static bool MayPlaceOn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
             || (node.Spec.Availability != Availability.Drain && ReplacesTaskEvictedForVolume(state, node, task)));
@@ -25,9 +25,9 @@ internal static class VolumeDrains
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
         && VolumeHolds.EvictedByHold(old);
 
-    /// <summary>A service with <c>--volume-failover</c> keeps a cache, which is not worth moving.</summary>
+    /// <summary>False with <c>--volume-failover</c>: such a volume is a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
         VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task).Any(mount =>
             state.Volumes.StartingWith($"{mount.Name}/{node.Key}/").Any(row => row.Value is { IsActive: true } volume
-                && (volume.IsBound || volume.Slots.Contains(state.NameOf(task))))); // all tasks' data, or this slot's
+                && (volume.IsBound || volume.Slots.Contains(state.NameOf(task))))); // bound: shared by all slots
 }

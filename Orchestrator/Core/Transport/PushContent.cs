@@ -4,12 +4,12 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>A request body that is written while the response is read.</summary>
-/// <param name="write">writes the body, which ends normally when this completes, even if it throws</param>
+/// <param name="write">writes the body; an exception is suppressed, so the body always ends normally</param>
 /// <remarks>
 /// To abort a call, first end the body normally, then dispose the response. Doing both at once, or failing the body
-/// on a broken connection, may hold a lock inside the HTTP/2 client forever (seen on .NET 10.0.12), and disposing the
-/// response then never returns: see <see cref="CallWatchdog"/>. Also, a call whose response completed before it was
-/// read waits for the body and ignores its token. The body must therefore end as soon as the server stops reading it.
+/// on a broken connection, can deadlock the HTTP/2 client (seen on .NET 10.0.12), so that disposing the response hangs:
+/// see <see cref="CallWatchdog"/>. The body must also end as soon as the server stops reading it. If the response
+/// completes before it is read, the client waits for the body and ignores the call's cancellation token.
 /// </remarks>
 public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
 {
@@ -23,10 +23,10 @@ public sealed class PushContent(Func<Stream, CancellationToken, Task> write) : H
         Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
         await write(stream, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Lets the body end before the reading of the response is cancelled.</summary>
+    /// <summary>Writes the body, and cancels the reading of the response only after the body has ended.</summary>
     /// <param name="write">writes the body until its token is cancelled</param>
-    /// <param name="reading">cancelled when the body has ended and <paramref name="ct"/> is cancelled, or the writer
-    /// has failed; or a few seconds after <paramref name="bodyClosed"/>, if the response has not ended by then</param>
+    /// <param name="reading">stops the response reader; cancelled if the writer fails, if <paramref name="ct"/> is
+    /// cancelled, or <see cref="ResponseTimeout"/> after <paramref name="bodyClosed"/></param>
     /// <param name="bodyClosed">cancelled when the server stops reading the body</param>
     /// <param name="ct">ends the writer</param>
     public static async Task WriteBodyAsync(

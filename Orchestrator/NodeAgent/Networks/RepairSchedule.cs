@@ -5,22 +5,22 @@ namespace Orchestrator.NodeAgent.Networks;
 /// so it is skipped while the kernel reports no change. A count of null means that notifications were lost.
 /// </summary>
 /// <remarks>
-/// A repair causes notifications itself, which could hide another program's change at that moment. On an unchanged
-/// host their number is constant, so repairs continue until two in a row have caused the same number.
+/// A repair causes kernel notifications itself, which could mask a concurrent change by another program. On an
+/// unchanged host, every repair causes the same number, so repairs continue until two consecutive counts are equal.
 /// </remarks>
 internal sealed class RepairSchedule
 {
-    /// <summary>Some changes cause no notification, such as one to WireGuard's peers.</summary>
+    /// <summary>Skips are limited because some changes, such as to WireGuard peers, cause no notification.</summary>
     internal const int MaxSkipped = 9;
 
-    private int? _caused;
+    private int? _lastRepairCount;
     private int _skipsLeft;
 
     /// <param name="notifications">the count since the last check or repair</param>
     public bool IsDue(int? notifications)
     {
         if (notifications != 0)
-            (_caused, _skipsLeft) = (null, 0);
+            (_lastRepairCount, _skipsLeft) = (null, 0);
         if (_skipsLeft == 0)
             return true;
         _skipsLeft--;
@@ -30,7 +30,7 @@ internal sealed class RepairSchedule
     /// <param name="notifications">the count during the repair, which succeeded</param>
     public void Complete(int? notifications)
     {
-        _skipsLeft = notifications is not null && notifications == _caused ? MaxSkipped : 0;
-        _caused = notifications;
+        _skipsLeft = notifications is not null && notifications == _lastRepairCount ? MaxSkipped : 0;
+        _lastRepairCount = notifications;
     }
 }

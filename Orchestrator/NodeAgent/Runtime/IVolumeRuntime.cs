@@ -1,6 +1,5 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>A runtime that has named volumes.</summary>
 public interface IVolumeRuntime
 {
     /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>

@@ -28,7 +28,6 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         ? set with { Put = [.. set.Put.Select(Hold)] }
         : set;
 
-    /// <summary>Triggers a check after the tasks have changed.</summary>
     public void Check() => _changed.Set();
 
     /// <summary>Starts the held tasks after the lease was renewed.</summary>

@@ -2,14 +2,16 @@ using MessagePack;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Keeps one slow request from stalling a service. While a stopping task drains, it is out of load balancing,
-/// and proxies may queue all other requests. So a slow drain has three phases: (1) drain for <see cref="Threshold"/>;
-/// (2) report <see cref="TaskStatus.AwaitsLongRequest"/>, to rejoin load balancing until the slow requests or the
-/// grace period end; (3) leave again, and drain the newer requests with a new grace period. Pure.</summary>
+/// <summary>Keeps one slow request from stalling a service. A draining task is out of load balancing, and proxies may
+/// queue all other requests until the drain ends. A slow drain therefore has three phases. Pure.
+/// 1. The task drains for <see cref="Threshold"/>.
+/// 2. It rejoins load balancing (<see cref="TaskStatus.AwaitsLongRequest"/>) until the slow requests end, or
+///    its stop grace period expires.
+/// 3. It leaves load balancing again, and drains the newer requests with a new grace period.</summary>
 [MessagePackObject]
 public sealed record LongRequests
 {
-    /// <summary>Proxies end the streams of an interrupted service after 5 s, so what remains is a request.</summary>
+    /// <summary>Proxies close an interrupted service's streams after 5 s, so only requests remain by then.</summary>
     private static readonly TimeSpan Threshold = TimeSpan.FromSeconds(6);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -17,7 +19,7 @@ public sealed record LongRequests
     /// <summary>When the task first left load balancing. It rejoins only within a grace period from then.</summary>
     [Key(0)] public DateTimeOffset Since { get; init; }
 
-    /// <summary>The proxies' ends of the slow connections. Phase 2 waits for them; phase 3 ignores them.</summary>
+    /// <summary>The proxy-side addresses of the slow requests. Phase 2 waits for them; phase 3 ignores them.</summary>
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>

@@ -26,7 +26,6 @@ internal static class DataFiles
 
     public static string Receive(string directory, ulong index) => Named(directory, index, ReceiveSuffix);
 
-    /// <summary>The indexes that files with this suffix are named by, lowest first.</summary>
     public static ImmutableArray<ulong> Indexes(string directory, string suffix) =>
     [
         .. Directory.EnumerateFiles(directory)

@@ -63,7 +63,6 @@ internal sealed class MachineRelease
         }
     }
 
-    /// <returns>by architecture</returns>
     private static Dictionary<string, (string File, string Digest)> ArchivesIn(string checksums)
     {
         const string suffix = ".tar.gz";

@@ -5,13 +5,14 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary><c>node replace</c>. Removes the node first, or it could return and take writes a restore loses.</summary>
+/// <summary>Runs <c>node replace</c>. The node is removed before its volumes are restored. Otherwise it could
+/// reconnect and accept writes, which the restore would discard.</summary>
 internal sealed class NodeReplace(Invocation run)
 {
-    /// <summary>Groups (volumes that share a task) restored at once. A namespace allows 16 restores at once.</summary>
+    /// <summary>Groups of volumes that share a task, per batch. A namespace allows 16 concurrent restores.</summary>
     private const int BatchSize = 4;
 
-    /// <summary>The plan lists the snapshots of every volume.</summary>
+    /// <summary>Planning is slow, because the manager lists the snapshots of every volume.</summary>
     private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(15);
 
     private readonly List<LostVolume> _volumes = [];
@@ -33,7 +34,7 @@ internal sealed class NodeReplace(Invocation run)
         var node = await PlanAsync(ct);
         ShowPlan();
         run.Error.Write(await run.Api.PathWarningsAsync(node.NodeId, ct));
-        // A volume with a reason is skipped. An included one is restored together with another volume.
+        // Reason is set if a volume is skipped. Included is set if another volume's restore covers it.
         var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
         if (!run.IsOn("--force") && (!node.Removed || restores.Count > 0))
             await Confirmation.PromptAsync(run, QuestionFor(node, restores.Count > 0), ct);

@@ -8,26 +8,26 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Unless it is built, a service with <c>build</c> keeps the image of the stack's last successful deployment. The tag
-/// may by now refer to a build that has failed, or to that of another stack.
+/// When a deployment skips the build, a service with a <c>build</c> section keeps the image of the stack's last
+/// successful deployment. Its tag is not trusted: it may now refer to a failed build, or to another stack's build.
 /// </summary>
 internal static class DeployedBuilds
 {
-    /// <summary>Contacts the cluster only for such services, so other errors are reported without one.</summary>
+    /// <summary>Contacts the cluster only if a service has <c>build</c>, so file errors are found offline.</summary>
     /// <exception cref="ComposeException">the files have errors</exception>
     public static async Task<StackPlan> PlanAsync(Invocation run, ComposeInput input, CancellationToken ct)
     {
-        var generated = new HashSet<string>(StringComparer.Ordinal);
-        var plan = TryPlanWithoutBuilds(input, generated);
+        var generatedNames = new HashSet<string>(StringComparer.Ordinal);
+        var plan = TryPlanWithoutBuilds(input, generatedNames);
         if (plan is { BuildableImages.Count: 0 })
             return plan;
-        // With --resolve-image always, a named image is looked up again: it may come from a registry or "image push".
+        // With --resolve-image always, an explicit "image" is resolved again: a registry or "image push" may supply it.
         var resolvesAlways = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
         var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
-            .Where(image => (image.Built && !resolvesAlways) || generated.Contains(KeyOf(image.Name)))
+            .Where(image => (image.Built && !resolvesAlways) || generatedNames.Contains(KeyOf(image.Name)))
             .ToLookup(image => KeyOf(image.Name));
         plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
-        // If several services have deployed an image name, each prefers its own image.
+        // If several services were deployed with the same image name, each prefers the image that it was deployed with.
         foreach (var spec in plan.Services.Select(service => service.Spec))
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
@@ -36,26 +36,26 @@ internal static class DeployedBuilds
         return plan;
     }
 
-    /// <param name="generated">receives the image names of the services that have "build" but no "image"</param>
-    private static StackPlan? TryPlanWithoutBuilds(ComposeInput input, HashSet<string> generated)
+    /// <param name="generatedNames">receives the image names of the services that have "build" but no "image"</param>
+    private static StackPlan? TryPlanWithoutBuilds(ComposeInput input, HashSet<string> generatedNames)
     {
         try
         {
             return StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
         }
-        catch (ComposeException) when (generated.Count > 0)
+        catch (ComposeException) when (generatedNames.Count > 0)
         {
-            return null; // such a service is valid only if it has been built before, which the cluster knows
+            return null; // a service without "image" is valid only if it was built before, so the cluster must be asked
         }
 
         bool RecordAsMissing(string image)
         {
-            generated.Add(KeyOf(image));
+            generatedNames.Add(KeyOf(image));
             return false;
         }
     }
 
-    /// <summary>Normalizes a name, because a service's label has the file's spelling, which may lack a tag.</summary>
+    /// <summary>Normalizes an image name. A service's label holds it as written, possibly without a tag.</summary>
     private static string KeyOf(string image) =>
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
@@ -76,7 +76,7 @@ internal static class DeployedBuilds
             + $"deploy your present source, add {StackBuild.FlagName}");
     }
 
-    /// <param name="isOptional">without the images, the files are refused with a clearer error</param>
+    /// <param name="isOptional">a failure only warns, because planning then reports a clearer error</param>
     private static async Task<IReadOnlyList<DeployedImageDto>> ListAsync(
         Invocation run, string stack, bool isOptional, CancellationToken ct)
     {

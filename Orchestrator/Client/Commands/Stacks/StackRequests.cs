@@ -35,7 +35,7 @@ internal sealed class StackRequests
             .ToLookup(pair => pair.First.Before is null);
         var replaced = Steps.ReplacedWriters(); // removed early, because another service takes over their data
         Add(Steps.Networks.Select(CreateNetwork));
-        // New names come early: version 0.3 cannot validate them in advance, and a refusal must leave tasks unchanged.
+        // Create service names early: version 0.3 has no dry run for them, and a rejection must leave tasks unchanged.
         Add(namesByIsNew[true].Select(pair => WriteServiceName(pair.First, pair.Second.Location)));
         Add(_secrets.Writes(ns.Plan.Secrets));
         Add(_configs.Writes(ns.Plan.Configs));
@@ -98,7 +98,7 @@ internal sealed class StackRequests
         }
     }
 
-    /// <summary>Two services cannot swap domains directly, so one first moves ("parks") its routes aside.</summary>
+    /// <summary>Two services cannot swap domains directly, so one first parks its routes on an unused path.</summary>
     private void AddServices()
     {
         var parked = DomainSwaps.Park([.. Steps.Services.Select(
@@ -152,7 +152,7 @@ internal sealed class StackRequests
             }
             catch (CliException e) when (IsCreatedConcurrently(e))
             {
-                // Both deployments share it.
+                // A concurrent deployment has created this shared network.
             }
         }
     }
@@ -188,7 +188,7 @@ internal sealed class StackRequests
     private Task PreparePathsAsync(CancellationToken ct) =>
         PreparePathsAsync(request => Run.Api.BindPathsAsync(request, ct), ct);
 
-    /// <summary>Runs once, before the first service. Creates the folders even if no path pins a task.</summary>
+    /// <summary>Runs once, before the first service. Creates bind mount folders even if no task is pinned.</summary>
     private async Task PreparePathsAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> bind, CancellationToken ct)
     {
         if (_arePathsPrepared)
@@ -248,7 +248,7 @@ internal sealed class StackRequests
             "create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
         .. EarlierRequests("create secret", step.Wanted.SecretNames()),
         .. EarlierRequests("create config", step.Wanted.ConfigNames()),
-        // A service is sent after the jobs that it waits for, or their previous runs would count as the new ones.
+        // Send the jobs that the service depends on first. Otherwise their previous runs would satisfy the dependency.
         .. EarlierRequests("create service", step.AwaitedJobs), .. EarlierRequests("update service", step.AwaitedJobs),
     ];
 

@@ -80,7 +80,6 @@ internal static class TaskRows
     private static string CurrentState(TaskStatusDto status, DateTimeOffset now) =>
         $"{TextFormat.Capitalize(status.State)} {Ages.Ago(status.Timestamp, now)}".TrimEnd();
 
-    /// <summary>The error of a slot's newest task is shown in full. Older errors are truncated.</summary>
     private static string Error(TaskRow row, bool inFull) => row.Task.Status.Err is { Length: > 0 } error
         ? $"\"{(row.Previous && !inFull ? TextFormat.Truncate(error, HistoryErrorLength) : error)}\""
         : "";

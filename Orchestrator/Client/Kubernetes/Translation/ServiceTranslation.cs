@@ -5,10 +5,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <param name="Target">null if the selected workloads have no port of the target's name</param>
+/// <param name="Target">null if <c>targetPort</c> is a name that no selected workload defines</param>
 internal sealed record ServicePort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
 
-/// <summary>A Service: its workloads, its ports, and its "service name", swarmnet's counterpart of a Service.</summary>
+/// <summary>Translates a Kubernetes Service into its swarmnet counterpart, which is called a "service name".</summary>
 internal sealed class ServiceTranslation
 {
     private const int MaxNameLength = 63;
@@ -42,12 +42,12 @@ internal sealed class ServiceTranslation
 
     public PlannedServiceName Name { get; }
 
-    /// <summary>The port name that restricts published ports to one pod; null for whole workloads.</summary>
+    /// <summary>The port name that routes a published port to one pod; null unless one pod is selected.</summary>
     public string? SlotPortName => Backends is [var backend] ? SlotTargets.PortNameOf(BackendNameOf(backend)) : null;
 
     private ServiceNameSpecDto NameSpecOf(ObjectSet set, bool isExternal, bool isHeadless)
     {
-        // Without a port map, every port would lead to the tasks, so such a name gets no backends.
+        // An empty port map forwards every port, so a Service with no resolvable target port must get no backends.
         var hasOnlyClosedPorts = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null);
         return new ServiceNameSpecDto
         {

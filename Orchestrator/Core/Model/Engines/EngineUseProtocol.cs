@@ -16,7 +16,7 @@ public sealed record EngineUseRequest
     /// <summary>Volume names to resolve to the engine's volumes that hold their current data.</summary>
     [Key(2)] public ImmutableArray<string> MountedVolumes { get; init; } = [];
 
-    /// <summary>The volumes of services that a user has scaled to 0 may be deleted. Version 0.4 keeps them.</summary>
+    /// <summary>Allows deleting the volumes of services that a user scaled to 0. Version 0.4 ignores it.</summary>
     [Key(3)] public bool IsForced { get; init; }
 
     public bool Removes => RemovesImages || !RemovedVolumes.IsEmpty;
@@ -42,10 +42,10 @@ public sealed record UsedImage
     /// <summary>The reference as written in the spec.</summary>
     [Key(0)] public required string Image { get; init; }
 
-    /// <summary>The qualified name of one of its users.</summary>
+    /// <summary>The namespace-qualified name of one service that uses the image.</summary>
     [Key(1)] public required string Service { get; init; }
 
-    /// <summary>Only earlier revisions use the image. It is then kept only if pushed: no registry has it.</summary>
+    /// <summary>Only earlier revisions use the image. It is kept only if it was pushed directly to nodes.</summary>
     [Key(2)] public bool IsForRollback { get; init; }
 }
 

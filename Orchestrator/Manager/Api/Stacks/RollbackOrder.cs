@@ -22,7 +22,7 @@ internal static class RollbackOrder
         (await OrderAsync(manager, new ScratchCluster(manager), revision, [], ct)).Plan;
 
     /// <summary>Stores the rollback as a deployment.</summary>
-    /// <param name="find">finds the target in the view of the stack's namespace</param>
+    /// <param name="find">finds the revision to roll back to, in the state of the stack's namespace</param>
     /// <inheritdoc cref="PlanAsync"/>
     public static async Task<StackRollbackDto> SubmitAsync(
         ManagerContext manager, string stack, Func<StateSnapshot, StackRevision> find, CancellationToken ct)
@@ -93,7 +93,7 @@ internal static class RollbackOrder
         }
     }
 
-    /// <summary>Other removals run last. These run first, because a restored service takes over their data.</summary>
+    /// <summary>The service removals that run first, not last, because a restored service takes their data.</summary>
     private static List<StackChangeDto> EarlyRemovals(
         StateSnapshot state, StackRollbackDto plan, Dictionary<string, ServiceSpec> specs)
     {
@@ -104,8 +104,8 @@ internal static class RollbackOrder
             && handover.Replaces(state.ServiceNamed(change.Name)?.Spec)).ToList();
     }
 
-    /// <summary>The indexes of the earlier changes to the service's secrets, configs and awaited jobs.</summary>
-    /// <remarks>Without them it would get a newer secret or config, or take a job's old run for the new one.</remarks>
+    /// <summary>The indexes of the changes that must precede this service's. Otherwise it would get a newer secret or
+    /// config than the revision has, or a job's previous run would satisfy its dependency on that job.</summary>
     private static int[] Prerequisites(ServiceSpec spec, int index, ILookup<(string Kind, string Name), int> indexes) =>
     [
         .. ServiceOptions.DependsOn.Of(spec).Where(after => after.Condition == StartCondition.Completed)

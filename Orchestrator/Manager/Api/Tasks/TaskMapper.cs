@@ -87,10 +87,8 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>Why the task is waiting, has failed, or is about to be stopped; empty if there is no problem.</summary>
     public string Problem(ServiceTask task) => ProblemExceptCrashLoop(task) ?? CrashLoop(task);
 
-    /// <summary>Whether the task's <see cref="Problem"/> is a crash loop.</summary>
     public bool IsInCrashLoop(ServiceTask task) => CrashLoop(task).Length > 0 && ProblemExceptCrashLoop(task) is null;
 
-    /// <summary>The first of: an error, a reason not to start, a reason to stop, and any other delay.</summary>
     private string? ProblemExceptCrashLoop(ServiceTask task)
     {
         if (PodIdentity.ReasonToWait(state, task) is { } lost) // an earlier pod of its StatefulSet ordinal may run

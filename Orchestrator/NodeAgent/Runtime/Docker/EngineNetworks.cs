@@ -167,7 +167,6 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         return found;
     }
 
-    /// <param name="existing">the cluster's networks as last listed</param>
     private async Task<string> EnsureAsync(
         RuntimeNetwork network, Dictionary<NetworkId, NetworkResponse> existing, CancellationToken ct)
     {

@@ -108,13 +108,12 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
 
     internal async Task RunAsync(DateTimeOffset startedAt, Action<ContainerHealth> report, CancellationToken ct)
     {
-        var health = plan.Health;
-        var tracker = new HealthTracker(health, startedAt);
+        var tracker = new HealthTracker(plan.Health, startedAt);
         while (true)
         {
             var interval = tracker.IsInStartPeriod(time.GetUtcNow())
-                ? OrDefault(health.StartInterval, DefaultStartInterval)
-                : OrDefault(health.Interval, DefaultInterval);
+                ? OrDefault(plan.Health.StartInterval, DefaultStartInterval)
+                : OrDefault(plan.Health.Interval, DefaultInterval);
             await LongDelay.DelayAsync(interval, time, ct);
             tracker = tracker.After(await SucceedsAsync(ct), time.GetUtcNow());
             report(tracker.Health);

@@ -101,7 +101,6 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver obser
         };
     }
 
-    /// <summary>Mounts a file that the client uploaded as a subpath of its directory.</summary>
     private static Mount AsMount(MountedFile upload) => new()
     {
         Type = MountType.Bind, Source = Path.GetDirectoryName(upload.Path)!, Target = upload.Target, ReadOnly = true,

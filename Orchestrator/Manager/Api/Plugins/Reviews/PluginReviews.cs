@@ -32,7 +32,6 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
         return reviews.Warnings;
     }
 
-    /// <summary>The specs among the changes that the plugins have not accepted yet.</summary>
     public ImmutableArray<SpecReview> Pending(StateSnapshot state, IEnumerable<Change> changes) => AreEnabled(state)
         ? [.. SpecReview.Of(state, changes).Where(review => !_accepted.Contains(JsonOf(review)))]
         : [];

@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>A relative bind mount (<c>./data</c>) is deployed as a volume, or as files uploaded in a secret. Rejects a
-/// real bind mount that would hide that data, as Docker's client and releases before 0.4 send it. Pure.</summary>
+/// <summary>Rejects a bind mount that would hide a stack's data. swarmnet stores a relative path (<c>./data</c>) in a
+/// volume or an uploaded secret, but Docker's client and releases before 0.4 send it as a bind mount. Pure.</summary>
 internal static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
@@ -25,7 +25,7 @@ internal static class PathVolumeAdmission
         }
     }
 
-    /// <summary>Rejects a new bind mount at the target of an upload, or of a path whose data is stored.</summary>
+    /// <summary>Rejects a new bind mount over uploaded files, or of a path that the stack already stores.</summary>
     private static void RejectBindsOverStoredData(StateSnapshot state, string stack, ServiceSpec? old, ServiceSpec next)
     {
         var oldSources = (old?.Template.AllMounts() ?? []).Select(mount => mount.Source).ToHashSet();
@@ -38,17 +38,19 @@ internal static class PathVolumeAdmission
                 .Concat(template.AllMounts().Select(mount => mount.Source))).ToHashSet();
         foreach (var bind in added)
         {
-            var target = UploadNames.Target + bind.Target.TrimEnd('/');
-            var hidden = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == target)?.Name
-                ?? CandidateNames(stack, bind.Source)
-                    .FirstOrDefault(name => namesInStack.Contains(name) || CurrentCopies.Of(state, name).Length > 0);
+            var uploadTarget = UploadNames.Target + bind.Target.TrimEnd('/');
+            var upload = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == uploadTarget);
+            var hidden = upload?.Name ?? CandidateNames(stack, bind.Source).FirstOrDefault(Exists);
             if (hidden is not null)
                 throw ApiException.Conflict($"the bind mount of {bind.Source} would hide the files that stack {stack} "
                     + $"keeps in {hidden}: deploy with swarmnet 0.4 or later");
         }
+
+        bool Exists(string name) => namesInStack.Contains(name) || CurrentCopies.Of(state, name).Length > 0;
     }
 
-    /// <summary>The client sends an absolute path, so any of its suffixes may be the relative path.</summary>
+    /// <summary>The names of the volumes and secrets that could store this path. The client has made the path
+    /// absolute, so any of its suffixes may be the relative path in the Compose file.</summary>
     private static IEnumerable<string> CandidateNames(string stack, string source)
     {
         var suffix = "";
