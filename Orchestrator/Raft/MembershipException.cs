@@ -13,7 +13,6 @@ public enum MembershipFailure
     /// <summary>The remaining reachable voters would not form a quorum.</summary>
     NoQuorumLeft,
 
-    /// <summary>The learner's log is too far behind.</summary>
     NotCaughtUp,
 
     ChangeInProgress,

@@ -23,7 +23,6 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
     /// <summary>How often the proposal was sent to a leader and not rejected.</summary>
     public int PendingSends { get; set; }
 
-    /// <summary>The proposal waits to be resent to a leader.</summary>
     public bool AwaitsResend { get; set; }
 
     /// <summary>When the loop dequeued the proposal, in ticks.</summary>

@@ -12,7 +12,6 @@ public sealed record CertificateDto
     /// <summary>pending, valid, staging, expiring, failing, expired or unused.</summary>
     public string State { get; set; } = "";
 
-    /// <summary>The names of the services that have the host.</summary>
     public IReadOnlyList<string> Services { get; set; } = [];
 
     /// <summary>The ACME directory or the secret that the served certificate came from.</summary>

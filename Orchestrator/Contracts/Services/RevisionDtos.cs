@@ -3,7 +3,6 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>A stored revision of a service's spec.</summary>
 public sealed record RevisionDto
 {
     public ulong Number { get; set; }
@@ -29,7 +28,6 @@ public sealed record RevisionDto
     public ServiceSpecDto? Spec { get; set; }
 }
 
-/// <summary>One difference between two specifications.</summary>
 public sealed record SpecChangeDto
 {
     /// <summary>As in the specification: <c>TaskTemplate.ContainerSpec.Image</c>.</summary>
@@ -50,11 +48,9 @@ public sealed record ServiceChangeDto
 {
     public IReadOnlyList<SpecChangeDto> Changes { get; set; } = [];
 
-    /// <summary>The number of tasks that would be replaced.</summary>
     [JsonIgnore(Condition = Never)]
     public int Replaced { get; set; }
 
-    /// <summary>The service's current number of tasks.</summary>
     [JsonIgnore(Condition = Never)]
     public int Tasks { get; set; }
 

@@ -7,10 +7,10 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Delays a backup that would stop a database's primary until its standbys are backed up. Pure.</summary>
 internal static class BackupOrder
 {
-    /// <summary>Runs queued later than this do not count, or a frequent schedule would starve the primary.</summary>
+    /// <summary>Runs queued this long after the primary's are ignored, or frequent backups would starve it.</summary>
     private static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(30);
 
-    /// <param name="group">queued runs that start together</param>
+    /// <param name="group">queued backup runs that start together</param>
     /// <returns>null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, BackupRun[] group)
     {

@@ -7,11 +7,12 @@ namespace Orchestrator.Control.Gateway;
 
 /// <summary>
 /// Moves an HTTP route between services of a stack without downtime. A route's name is its host and path, and its owner
-/// is the service whose spec has it. A deployment changes the owner at once, but the traffic moves (the takeover) only
-/// when the new owner is ready. Until then, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and
-/// the old one still serves it from <see cref="Service.FormerRoutes"/>. Pure.
+/// is the service whose spec has it. A deployment changes the owner at once, but the cutover of the traffic waits until
+/// the new owner is ready. Until then, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and the
+/// old owner still serves it from <see cref="Service.FormerRoutes"/>. Pure.
 /// </summary>
-/// <remarks>A route covers another if it would get that one's requests, by a shorter path or a wildcard host.</remarks>
+/// <remarks>A route covers a more specific one if it matches the same requests by a shorter path or a wildcard host, as
+/// <c>example.com</c> covers <c>example.com/api</c>. The covering route gets the requests until the cutover.</remarks>
 public static class RouteTakeovers
 {
     /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
@@ -23,18 +24,18 @@ public static class RouteTakeovers
     }
 
     /// <summary>Marks each route that a deployment moves: pending for the new owner, former for the old one.</summary>
-    /// <param name="before">the view of the stack's namespace</param>
-    /// <param name="after">the same with the deployment's changes</param>
+    /// <param name="before">the state of the stack's namespace before the deployment</param>
+    /// <param name="after">that state with the deployment's changes applied</param>
     /// <param name="requested">the names of the services that the deployment describes</param>
     public static IEnumerable<Change> Begin(
         StateSnapshot before, StateSnapshot after, string stack, IReadOnlyCollection<string> requested)
     {
         var services = new StackObjects(after, stack).Services.ToList();
         var stackRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
-        // Compare with what is served now, not with the old specs: an earlier takeover may be unfinished.
+        // Compare with what is served now, not with the old specs: an earlier cutover may be unfinished.
         var served = services.Select(service => before.Service(service.Id)).OfType<Service>()
             .ToDictionary(old => old.Id, old => old with { Spec = ServedSpec(before, old) });
-        var servedBy = ServersByRoute(served.Values);
+        var servedBy = ServicesByRoute(served.Values);
         var pending = services.ToDictionary(service => service.Id, service => GatewayOptions.RoutesOf(service.Spec)
             .Where(route => IsServedByOther(before, after, servedBy, route, service.Id)).ToList());
         var covered = CoveredRoutes(pending.Values.SelectMany(routes => routes), servedBy);
@@ -50,8 +51,8 @@ public static class RouteTakeovers
         }
     }
 
-    /// <summary>A service keeps serving the routes that move within the stack, or all if it is to be pruned.</summary>
-    /// <returns>null if it keeps no route and covers no pending one</returns>
+    /// <summary>Keeps the removed routes that move within the stack, or all of them if the service is pruned.</summary>
+    /// <returns>null if the service keeps no route and covers no pending route</returns>
     private static FormerRoutes? RoutesToKeep(StateSnapshot before, Service old, ServiceSpec next,
         HashSet<string> stackRoutes, ImmutableArray<string> covered, bool isPruned)
     {
@@ -59,7 +60,7 @@ public static class RouteTakeovers
         var kept = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
         if (kept.Count == 0 && covered.IsEmpty)
             return null;
-        // Port 0 is inferred, but nodes no longer detect the port of a service whose new spec does not need it.
+        // Port 0 means "detect the port". Nodes stop detecting it if the new spec has no need, so store the known port.
         var port = TargetPorts.IsNeeded(next) ? 0 : InferredPortOf(before, old);
         return new FormerRoutes
         {
@@ -68,7 +69,7 @@ public static class RouteTakeovers
         };
     }
 
-    private static ILookup<string, ServiceId> ServersByRoute(IEnumerable<Service> services) => services
+    private static ILookup<string, ServiceId> ServicesByRoute(IEnumerable<Service> services) => services
         .SelectMany(service => NamesOf(service.Spec), (service, name) => (name, service.Id))
         .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
 
@@ -82,43 +83,44 @@ public static class RouteTakeovers
         select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
 
     /// <summary>Whether another service gets the route's requests now, by the same or a covering route.</summary>
-    /// <param name="servers">by route name: the stack's services that serve it before the deployment</param>
+    /// <param name="servedBy">by route name: the stack's services that serve it before the deployment</param>
     private static bool IsServedByOther(
-        StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servers, HttpRoute route, ServiceId owner)
+        StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servedBy, HttpRoute route,
+        ServiceId owner)
     {
-        // The most specific route that is served now, in this stack or elsewhere, gets the requests.
+        // The requests go to the most specific matching route that any service serves now, even outside this stack.
         var current = MatchingNames(route).FirstOrDefault(
-            name => servers.Contains(name) || OwnerOf(before, name) is { PendingRoutes.IsEmpty: true });
-        if (current is null || servers[current].Contains(owner))
+            name => servedBy.Contains(name) || OwnerOf(before, name) is { PendingRoutes.IsEmpty: true });
+        if (current is null || servedBy[current].Contains(owner))
             return false;
-        // The same route is taken over only within the stack. A covering one counts only if it outlasts the deployment.
+        // An identical route counts only if this stack serves it. A covering route must remain after the deployment.
         var isSameRoute = current == GatewayOptions.NameOf(route);
-        return isSameRoute ? servers.Contains(current) : OwnerOf(after, current) is not null;
+        return isSameRoute ? servedBy.Contains(current) : OwnerOf(after, current) is not null;
     }
 
     private static Service? OwnerOf(StateSnapshot state, string routeName) =>
         RouteIndex.Of(state).OwnerOf(HostOf(routeName), PathOf(routeName));
 
-    /// <summary>The spec without the routes that are pending, and with the former ones that it still serves.</summary>
+    /// <summary>The spec that the gateway serves now: without pending routes, and with former routes in use.</summary>
     public static ServiceSpec ServedSpec(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
         if (service is { PendingRoutes.IsEmpty: true, FormerRoutes: null })
             return spec;
-        var former = FormerRoutesOf(state, service).ToList();
+        var former = ServedFormerRoutes(state, service).ToList();
         var routes = GatewayOptions.RoutesOf(spec).ExceptBy(service.PendingRoutes, GatewayOptions.NameOf).ToList();
         if (former.Count == 0 && !CoversPendingRoute(state, service))
             return WithRoutes(spec, routes);
         var labels = spec.Labels.RemoveRange(ProxyLabelsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
         var earlier = spec with { Labels = labels };
-        // A service that still has domains uses its new options, but no earlier access rule is lifted yet.
+        // A service that still has domains uses its new options, but removed access rules apply until the cutover.
         return GatewayOptions.Domains.IsSet(spec)
             ? AccessRules.KeepRemoved(WithRoutes(spec, [.. routes, .. former]), earlier)
             : WithRoutes(earlier, former);
     }
 
-    /// <summary>The stack's next step: clears one service's former routes, or completes its takeover.</summary>
-    /// <param name="context">with the view of the stack's namespace</param>
+    /// <summary>The stack's next step: clears one service's former routes, or performs its cutover.</summary>
+    /// <param name="context">its state is limited to the stack's namespace</param>
     public static Decision Decide(ReconcileContext context, string stack)
     {
         DateTimeOffset? wakeAt = null;
@@ -137,7 +139,7 @@ public static class RouteTakeovers
         return new([], wakeAt);
     }
 
-    /// <summary>For a service whose tasks are ready, and which has pending routes.</summary>
+    /// <summary>The rollout status of a service whose tasks are ready, but whose cutover is still pending.</summary>
     internal static RolloutStatus StatusOf(ServiceRollout rollout, DateTimeOffset now)
     {
         var route = rollout.Service.PendingRoutes[0];
@@ -167,12 +169,13 @@ public static class RouteTakeovers
 
     public static string PathOf(string name) => name[HostOf(name).Length..];
 
-    /// <summary>A program without a health check counts as running before it listens.</summary>
+    /// <summary>Without a health check, a task counts as running even before it listens on its port.</summary>
     private static bool AllTasksListen(ServiceRollout rollout) => rollout.Tasks
         .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
-    /// <summary>Former routes still served: pending at their new owner, or unowned if it has no domains left.</summary>
-    private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>
+    /// <summary>The former routes that the service still serves. A route with a new owner is served until the cutover.
+    /// A route without an owner is served only if the service has no domains left.</summary>
+    private static IEnumerable<HttpRoute> ServedFormerRoutes(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Routes ?? []).Where(route =>
             RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner
                 ? owner.Id != service.Id && owner.PendingRoutes.Contains(GatewayOptions.NameOf(route))
@@ -181,12 +184,12 @@ public static class RouteTakeovers
     private static bool CoversPendingRoute(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Covered ?? []).Any(name => OwnerOf(state, name)?.PendingRoutes.Contains(name) == true);
 
-    /// <summary>Clears the former routes, or restores them if the new owner was removed before it took over.</summary>
-    /// <returns>empty while a takeover is pending</returns>
+    /// <summary>Clears the former routes, or restores them if the new owner was removed before the cutover.</summary>
+    /// <returns>no changes while a cutover is pending</returns>
     private static ImmutableArray<Change> ClearOrRestoreFormer(ReconcileContext context, Service service)
     {
         var (state, former) = (context.State, service.FormerRoutes!);
-        var stillServed = FormerRoutesOf(state, service).ToList();
+        var stillServed = ServedFormerRoutes(state, service).ToList();
         var awaitsOwner = stillServed.Exists(route => RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is not null);
         if (awaitsOwner || CoversPendingRoute(state, service))
             return [];

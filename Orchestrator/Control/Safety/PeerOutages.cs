@@ -6,53 +6,54 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// Decides whether a stop must wait for a peer to recover. Peers are services that seem to be replicas of one database
-/// (<see cref="DatabasePeers"/>). Every wait has a timeout, because they may in fact be unrelated. Pure.
+/// Decides whether a task's stop must wait for a peer to recover. Peers are services that seem to be replicas of one
+/// database (<see cref="DatabasePeers"/>). Every wait has a timeout, because they may in fact be unrelated. Pure.
 /// </summary>
 internal static class PeerOutages
 {
     /// <summary>The timeout, counted from a peer's last progress towards recovery, or from a drain's start.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
-    /// <summary>Waits only for a peer that has worked (<see cref="HasWorked"/>), and that can recover first.</summary>
+    /// <summary>Waits only for a peer that was healthy before, and that can recover before the task stops.</summary>
     /// <param name="task">the task that is to stop; it belongs to another service of the same database</param>
-    /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
+    /// <param name="isServing">whether a task is ready, and is not stopped by the same decision</param>
     public static bool MustWaitFor(
-        StateSnapshot state, Service peer, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
+        StateSnapshot state, Service peer, ServiceTask task, Func<ServiceTask, bool> isServing, DateTimeOffset now)
     {
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
         var desired = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete); // not being shut down
-        // A ready peer delays the stop only while its new version is monitored: it may have no health check.
-        if (Array.Find(desired, t => serves(t)) is { } ready)
+        // A ready peer delays the stop only while its update is still monitored, because it may have no health check.
+        if (Array.Find(desired, t => isServing(t)) is { } ready)
             return IsReplacingTasks(state, peer) && ready.Revision == peer.TemplateRevision;
-        var worked = Array.FindAll(tasks, HasWorked);
-        var canRecover = worked.Length > 0 && !Array.Exists(desired, t => CannotRecover(state, t, tasks));
-        if (!canRecover || MayDeadlock(state, peer, worked, task))
+        var onceHealthy = Array.FindAll(tasks, WasHealthy);
+        var canRecover = onceHealthy.Length > 0 && !Array.Exists(desired, t => CannotRecover(state, t, tasks));
+        if (!canRecover || MayDeadlock(state, peer, onceHealthy, task))
             return false;
         if (Array.Exists(desired, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
         var isDrainRecent = NodeFitness.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
-        return now < LastProgressOf(state, worked, desired) + TimeoutOf(state, peer) || isDrainRecent;
+        return now < LastProgressOf(state, onceHealthy, desired) + TimeoutOf(state, peer) || isDrainRecent;
     }
 
-    /// <summary>An update that broke a peer would probably break this one too, and so the quorum.</summary>
+    /// <summary>An update that broke a peer would probably break this service too, and lose the quorum.</summary>
     /// <param name="since">when the service's own update began</param>
-    /// <returns>a peer that worked until its update failed; null if there is none</returns>
+    /// <returns>a peer that was healthy until its update failed; null if there is none</returns>
     public static Service? BrokenByUpdate(StateSnapshot state, Service service, DateTimeOffset since) =>
         DatabasePeers.OthersOf(state, service).FirstOrDefault(peer => peer.Meta.UpdatedAt >= since
-            && HasFailedUpdate(peer) && HasStoppedWorkingTask(state.TasksOf(peer.Id).Values, since));
+            && HasFailedUpdate(peer) && HasStoppedHealthyTask(state.TasksOf(peer.Id).Values, since));
 
-    /// <summary>Only this task shows that its peer has worked, so the task history must keep it.</summary>
+    /// <summary>The task history must keep a peer's last healthy task, as evidence that the peer was healthy.</summary>
     /// <param name="slot">all tasks of its slot</param>
     public static bool IsLastWorkingTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slot) =>
         state.Service(task.ServiceId) is { } service && DatabasePeers.IsCandidate(state, service)
-        && slot.Where(HasWorked).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
+        && slot.Where(WasHealthy).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !DatabasePeers.OthersOf(state, service).IsEmpty;
 
-    /// <summary>The peer may await the task's service (depends_on), or the end of the drain of their node.</summary>
-    private static bool MayDeadlock(StateSnapshot state, Service peer, ServiceTask[] worked, ServiceTask task) =>
+    /// <summary>Whether the peer may itself be waiting: for the task's service to start (depends_on), or for the drain
+    /// of their common node to end.</summary>
+    private static bool MayDeadlock(StateSnapshot state, Service peer, ServiceTask[] onceHealthy, ServiceTask task) =>
         (IsReplacingTasks(state, peer) && StartGate.ReasonToWait(state, peer) is not null)
-        || (NodeFitness.IsDrained(state, task) && worked.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId);
+        || (NodeFitness.IsDrained(state, task) && onceHealthy.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId);
 
     private static TimeSpan TimeoutOf(StateSnapshot state, Service peer)
     {
@@ -64,25 +65,25 @@ internal static class PeerOutages
         peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
         && !UpdateGate.IsBlocked(state, peer);
 
-    /// <summary>The last change of a working task, or of a first replacement. Further retries do not count.</summary>
-    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] worked, ServiceTask[] desired)
+    /// <summary>The last change of a once healthy task or of its first replacement. Retries are no progress.</summary>
+    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] healthy, ServiceTask[] desired)
     {
-        var lastWorked = worked.Max(task => LastChangeOf(state, task));
+        var lastHealthy = healthy.Max(task => LastChangeOf(state, task));
         var progressing = desired.Where(task => task.Status.State.HoldsResources() && !IsRetry(task));
-        return progressing.Select(task => LastChangeOf(state, task)).Append(lastWorked).Max();
+        return progressing.Select(task => LastChangeOf(state, task)).Append(lastHealthy).Max();
 
-        bool IsRetry(ServiceTask task) => task.Restart?.Attempts.LastOrDefault() > lastWorked;
+        bool IsRetry(ServiceTask task) => task.Restart?.Attempts.LastOrDefault() > lastHealthy;
     }
 
-    /// <summary>A running replacement proves nothing: without a health check, it serves between its crashes.</summary>
-    private static bool HasStoppedWorkingTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
-        tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && HasWorked(task));
+    /// <summary>Ignores the replacement task: without a health check, it looks ready between its crashes.</summary>
+    private static bool HasStoppedHealthyTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
+        tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && WasHealthy(task));
 
     private static bool HasFailedUpdate(Service peer) =>
         peer.UpdateStatus is { State: UpdateState.Paused, HasFailed: true } || Revisions.WasRolledBack(peer);
 
     /// <summary>The task was ready, and did not crash soon afterwards.</summary>
-    private static bool HasWorked(ServiceTask task) =>
+    private static bool WasHealthy(ServiceTask task) =>
         task.RunningSince is { } since && (!HasCrashed(task) || task.Meta.UpdatedAt - since >= Defaults.StableRun);
 
     private static bool HasCrashed(ServiceTask task) =>
@@ -94,9 +95,9 @@ internal static class PeerOutages
         if (Restarts.IsFinal(state, desired)
             || desired.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
-        // Failure counts outlast a recovery, so they matter only if the latest run has crashed.
-        var latest = tasks.Where(t => HasWorked(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
-        return desired.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);
+        // The failure count is not reset by a recovery, so it matters only if the latest task has crashed.
+        var latest = tasks.Where(t => WasHealthy(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
+        return desired.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !WasHealthy(latest);
     }
 
     private static DateTimeOffset LastChangeOf(StateSnapshot state, ServiceTask task) =>

@@ -6,8 +6,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// The one way to stop, evict or suspend a task. Like Kubernetes' Eviction API, it enforces disruption budgets, by the
-/// <see cref="StopRules"/> of the cause. Pure: the methods return the changed task, which the caller proposes to Raft.
+/// The only way to stop, evict or suspend a task. Like Kubernetes' Eviction API, it enforces disruption budgets. Each
+/// cause has its own <see cref="StopRules"/>. Pure: the methods return the changed task for the caller to commit.
 /// </summary>
 public sealed class StopPermit
 {
@@ -17,7 +17,8 @@ public sealed class StopPermit
     private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
         (_storedCause, _now) = (state.Format >= Formats.Version05 ? cause : StopCause.Unknown, now);
 
-    /// <summary>Charges the budgets. Propose <see cref="AvailabilityGate.Preconditions"/> with the stops.</summary>
+    /// <summary>Counts the stops against the disruption budgets. The caller must propose
+    /// <see cref="AvailabilityGate.Preconditions"/> in the same transaction as the stops.</summary>
     /// <param name="waiting">why the tasks may not stop now; null if a permit is returned</param>
     public static StopPermit? Request(
         AvailabilityGate gate, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
@@ -37,7 +38,7 @@ public sealed class StopPermit
     public ServiceTask Stop(ServiceTask task, TaskState desired) =>
         task.Desired < desired ? task with { Desired = desired, Meta = task.Meta.Touched(_now) } : task;
 
-    /// <summary>The service's reconciliation then stops and replaces the task.</summary>
+    /// <summary>Marks the task as evicted. The service's reconciliation then stops and replaces it.</summary>
     /// <param name="reason">shown to users</param>
     /// <param name="preemptor">the waiting task that needs its resources</param>
     public ServiceTask Evict(ServiceTask task, string reason, TaskId? preemptor = null) => task with

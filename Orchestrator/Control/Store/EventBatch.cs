@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>Collects and numbers the events of one transaction.</summary>
 internal sealed class EventBatch(StateSnapshot before, StateSnapshot after, DateTimeOffset at)
 {
     private List<ClusterEvent>? _events;

@@ -52,15 +52,15 @@ public sealed class EventLog
     /// <summary>The events after the cursor. Lazy, because many callers need only the first few.</summary>
     public IEnumerable<ClusterEvent> After(EventCursor cursor)
     {
-        for (var at = Position(cursor); at < _events.Count; at++)
+        for (var at = IndexOfFirstAfter(cursor); at < _events.Count; at++)
             yield return _events[at];
     }
 
-    public int CountAfter(EventCursor cursor) => _events.Count - Position(cursor);
+    public int CountAfter(EventCursor cursor) => _events.Count - IndexOfFirstAfter(cursor);
 
     public ClusterEvent? FirstAfter(EventCursor cursor)
     {
-        var at = Position(cursor);
+        var at = IndexOfFirstAfter(cursor);
         return at < _events.Count ? _events[at] : null;
     }
 
@@ -84,8 +84,7 @@ public sealed class EventLog
         return new(array, start, count);
     }
 
-    /// <summary>The position of the first event after the cursor.</summary>
-    private int Position(EventCursor cursor)
+    private int IndexOfFirstAfter(EventCursor cursor)
     {
         var (from, to) = (0, _events.Count);
         while (from < to)

@@ -3,8 +3,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Builds the next snapshot's task table, with its indexes by node and by service (the contents).</summary>
-/// <remarks>A task's grant is what it was allocated at placement: resource units, ports and shared tasks.</remarks>
+/// <summary>Builds the next state snapshot's task table, and updates the task indexes by node and by service.</summary>
+/// <remarks>A task's grant lists what the scheduler allocated to it: resource units, ports and shared tasks.</remarks>
 public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
@@ -110,7 +110,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     public static bool IsUnplaced(ServiceTask task) =>
         task.NodeId is null && !task.Status.State.IsTerminal() && task.Desired <= TaskState.Complete;
 
-    /// <summary>These states are terminal, so the result never changes back.</summary>
+    /// <summary>Both states are terminal, so an update never has to remove a task from the failed tasks.</summary>
     private static bool HasFailed(ServiceTask task) =>
         task.NodeId is not null && task.Status.State is TaskState.Failed or TaskState.Rejected;
 

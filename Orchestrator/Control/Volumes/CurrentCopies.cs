@@ -5,18 +5,18 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Resolves a volume name for <c>docker run -v</c> to a copy: the volume's data on one node. Pure.</summary>
-/// <remarks>A name has one bound copy (like a bound local PersistentVolume), or independent per-node copies. A copy is
-/// active until it is replaced, and then stale.</remarks>
+/// <remarks>A name has either one bound copy, like a local PersistentVolume, or independent per-node copies. A copy is
+/// active ("current" in messages) while tasks may mount it, and stale once another copy has replaced it.</remarks>
 public static class CurrentCopies
 {
-    /// <summary>The bound copy, or else the per-node copies; empty if the cluster does not track the name.</summary>
+    /// <summary>The bound copy, or else the active per-node copies. Empty if the name has no active copy.</summary>
     public static Volume[] Of(StateSnapshot state, string name)
     {
         var active = CopiesOf(state, name).Where(copy => copy.IsActive).ToArray();
         return Array.Find(active, copy => copy.IsBound) is { } bound ? [bound] : active;
     }
 
-    /// <summary>The engine volume that a container on this node mounts for the name, or why it may not.</summary>
+    /// <summary>The Docker volume that a container on this node mounts for the name, or why that is rejected.</summary>
     public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
     {
         var copies = CopiesOf(state, name).ToArray();
@@ -37,7 +37,7 @@ public static class CurrentCopies
         var wouldMountStaleCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name);
         var isUserVolume = state.Node(node)?.Description.Volumes?.Find(name) is { Id.Length: 0, Identity: null };
         if (!wouldMountStaleCopy && isUserVolume)
-            return ""; // created through Docker: not a copy, although it has the same name
+            return ""; // the user created this volume directly in Docker, so it is not one of the copies
         if (copies.Length == 0)
             return restoreWait ?? ""; // the engine would create it empty, but an unreported node may have the data
         return Of(state, name) switch
@@ -50,7 +50,7 @@ public static class CurrentCopies
     }
 
     /// <summary>The warning for an operation that leaves a stale copy on a node before version 0.4.</summary>
-    /// <returns>null if the node resolves names on its own socket</returns>
+    /// <returns>null unless the node's version is too old to resolve volume names for <c>docker run</c></returns>
     public static string? OlderNodeWarning(Node? node, string name) =>
         node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.DataSafety)
             ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
@@ -65,7 +65,7 @@ public static class CurrentCopies
         var (reference, found) = (VolumeReference.To(copy), inventory?.Find(copy.EngineName));
         if (reference.IsSuperseded(found))
             return $"volume {copy.Name} has a newer copy: {reference.SupersededAdvice(copy.Hostname)}";
-        // The engine would create it again, empty.
+        // The engine would silently recreate a deleted volume without its data.
         return IsDeleted(state, copy)
             ? $"volume {copy.Name} is missing: {VolumeAdvice.Lost(EngineNames.Arguments(copy.Name))}"
             : "";
@@ -76,7 +76,7 @@ public static class CurrentCopies
         state.Volumes.StartingWith($"{name}/").Select(row => row.Value)
             .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
 
-    /// <summary>The label check excludes a new copy, which its node has not reported yet.</summary>
+    /// <summary>A new copy is missing from its node's report too, but it is not marked as labelled yet.</summary>
     private static bool IsDeleted(StateSnapshot state, Volume copy) =>
         copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
         && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;

@@ -4,12 +4,13 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Keeps tasks with volumes from starting after the cluster state was restored from a backup. A node may then have a
-/// copy (a volume's data on one node) that the state lacks. Writes to an older or empty copy would diverge from it, so
-/// tasks wait until every node has reported its volumes or is removed. Pure; one instance for each decision.
+/// copy (a volume's data on one node) that the state does not list. Writing to an older or empty copy would split the
+/// data, so tasks wait until every node has reported its volumes or is removed. Pure; one instance for each decision.
+/// A copy is active while tasks may mount it, and stale once another copy has replaced it.
 /// </summary>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
-    /// <summary>Nodes that are down come last. Omits the old IDs of hosts that have reported under a new one.</summary>
+    /// <summary>Nodes that are down come last. Omits a node if its host has reported under a new node ID.</summary>
     public Node[] UnreportedNodes => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
@@ -22,7 +23,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             .Select(node => node.Description.Hostname),
     ];
 
-    /// <summary>The volumes that a node has reported, and that <see cref="VolumeRecovery"/> will store next.</summary>
+    /// <summary>The names of the volumes that a node has reported, but that are not in the cluster state yet.</summary>
     private HashSet<string> UnstoredVolumes => field ??=
     [
         .. state.Nodes.Values.Where(VolumeRecovery.AppliesTo)
@@ -37,7 +38,6 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     public static string WaitMessage(Node node) =>
         $"node {node.Description.Hostname} has not reported its volumes since the cluster was restored: try again";
 
-    /// <summary>Marks the node as not having reported its volumes since the restore.</summary>
     public static Node MarkUnreported(Node node) => node with
     {
         Description = node.Description with
@@ -75,17 +75,18 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             : $"a copy of volume {EngineNames.DisplayName(name)} is being added";
     }
 
-    /// <summary>The user has accepted the loss of a down node's data, by a failover setting or a reset.</summary>
+    /// <summary>Whether the user has accepted losing a down node's data, by enabling failover or by a reset.</summary>
     private static bool MayIgnore(Node node, List<Volume> copies, bool failsOver) =>
         node.IsDown && (failsOver || copies.Exists(copy => WasResetWhileDown(node, copy)));
 
-    /// <summary>It became active before the last restore (fork). If replaced later, its node may not know.</summary>
+    /// <summary>Whether an unreported node may have a newer copy. A copy that became active before the last restore may
+    /// have been replaced after the backup was taken, and its own node may not know that.</summary>
     private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
         && copy.Generation < restore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 
-    /// <summary>A user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
-    /// <remarks>The generation is the Unix time at which the copy last became active or stale (replaced).</remarks>
+    /// <summary>Whether a user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
+    /// <remarks>The generation is when the copy last became active or stale, in Unix milliseconds.</remarks>
     private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

@@ -7,14 +7,15 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Keeps a source (a volume or host path) to one writer: a task does not start while a predecessor may still run.
-/// A predecessor is an earlier task of the same slot (replica number), or an outside writer of an overlapping source.
+/// Enforces a single writer for each mount source (a volume or host path): a task does not start while a predecessor
+/// may still run. A predecessor is an earlier task of the same slot (replica), or a task that writes to an overlapping
+/// source and belongs to a removed slot, a removed service or an exclusive one-off job (<c>exec --new</c>).
 /// </summary>
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
     private readonly ILookup<TaskSlot, ServiceTask> _liveBySlot;
-    private readonly ILookup<string, ServiceTask> _outsideWriters;
+    private readonly ILookup<string, ServiceTask> _otherWriters;
     private readonly HashSet<string> _sourcesInUse;
 
     /// <param name="tasks">all tasks of one service</param>
@@ -23,17 +24,17 @@ public sealed class WriterGate
         _state = state;
         _liveBySlot = tasks.Where(MayRun).ToLookup(task => task.SlotKey);
         var active = tasks.Where(task => task.Desired <= TaskState.Complete).ToArray(); // not being shut down
-        _outsideWriters = OutsideWriters(state, tasks, active)
+        _otherWriters = OtherWriters(state, tasks, active)
             .SelectMany(SourcesOf, (task, source) => (task, source))
             .ToLookup(pair => pair.source, pair => pair.task, StringComparer.Ordinal);
-        _sourcesInUse = _outsideWriters.Count == 0 ? []
+        _sourcesInUse = _otherWriters.Count == 0 ? []
             : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
     }
 
     /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it</param>
     public bool Blocks(ServiceTask task, ServiceTask? awaited = null)
     {
-        if (!_liveBySlot.Contains(task.SlotKey) && _outsideWriters.Count == 0)
+        if (!_liveBySlot.Contains(task.SlotKey) && _otherWriters.Count == 0)
             return false;
         // The task's node and sources are known only once it is Ready (prepared, but not started) on a live node.
         // Until then, a predecessor's lost node may also return.
@@ -50,35 +51,35 @@ public sealed class WriterGate
             && gate.SourcesOf(task).Any(other => MountSources.Overlap(source, other)));
     }
 
-    /// <returns>null if none may still run: on a reachable node, or unfenced on an unreachable one</returns>
+    /// <returns>a predecessor whose node is reachable, or may not have fenced it yet; null if there is none</returns>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayStillRun(_state, old));
 
     private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task) =>
         from source in SourcesOf(task)
-        from writers in _outsideWriters
+        from writers in _otherWriters
         where MountSources.Overlap(source, writers.Key)
         from old in writers
         where Conflicts(task, old, isShared: _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
         select old;
 
-    /// <summary>Without the exceptions below, one hung engine would block a service on all nodes.</summary>
-    /// <param name="isShared">the service already runs other writers of the source</param>
+    /// <summary>Some overlaps are tolerated, because one hung engine must not block a service on all nodes.</summary>
+    /// <param name="isShared">whether running tasks of the service already write to the source</param>
     private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared)
     {
         if (old.ServiceId == task.ServiceId)
             return !isShared;
         var isSameNode = (old.NodeId ?? old.PinnedNode) == task.NodeId;
-        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null; // one writer per node
+        var areBothGlobal = old.PinnedNode is not null && task.PinnedNode is not null; // each node has its own writer
         return isSameNode || (!isShared && !areBothGlobal);
     }
 
-    /// <summary>Allowed to start, and not ended. Even a removed service's pending task may still be placed.</summary>
+    /// <remarks>True even for the pending task of a removed service, because it may still be scheduled.</remarks>
     public static bool MayRun(ServiceTask task) => task.MayStart && !task.Status.State.IsTerminal();
 
-    /// <summary>The live tasks of removed slots, removed services, and exclusive jobs (<c>exec --new</c>).</summary>
-    private static IEnumerable<ServiceTask> OutsideWriters(
+    /// <summary>The possible predecessors that do not belong to one of the service's active slots.</summary>
+    private static IEnumerable<ServiceTask> OtherWriters(
         StateSnapshot state, ImmutableArray<ServiceTask> tasks, ServiceTask[] active)
     {
         var slots = active.Select(task => task.SlotKey).ToHashSet();

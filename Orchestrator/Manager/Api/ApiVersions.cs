@@ -13,7 +13,6 @@ internal static class ApiVersions
 
     public static string Text(int minor) => "1." + minor.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Strips the <c>/v1.N</c> prefix from a path.</summary>
     /// <param name="minor">the requested version; the newest if there is no prefix</param>
     /// <exception cref="ApiException">the version is not supported</exception>
     public static void StripPrefix(string path, out string rest, out int minor)

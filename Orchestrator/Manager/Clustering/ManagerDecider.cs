@@ -6,10 +6,10 @@ namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Reconciles the Raft membership: one voter for each node with the manager role, and no others.</summary>
 /// <remarks>
-/// No step leaves fewer reachable voters than the new quorum: it waits until unreachable voters return or are removed.
-/// This holds for a forced demotion too, which changes only the desired role: such a removal could not be committed,
-/// and removing an unreachable voter never reduces fault tolerance. An unreachable learner does not affect the quorum,
-/// so it stays until its node is demoted or removed, or rejoins as another member.
+/// No step may leave fewer reachable voters than the new quorum. Such a step waits until unreachable voters return or
+/// are removed. A forced demotion waits too: it changes only the desired role, and its removal could not be committed.
+/// Removing an unreachable voter never reduces fault tolerance. An unreachable learner does not affect the quorum, so
+/// it stays until its node is demoted or removed, or rejoins as another member.
 /// </remarks>
 internal static class ManagerDecider
 {
@@ -43,7 +43,7 @@ internal static class ManagerDecider
     private static Member? Removable(ManagerView view, IEnumerable<Member> members) =>
         members.FirstOrDefault(member => view.MarginWithout(member) >= 0);
 
-    /// <summary>Never reduces fault tolerance: the reachable learner supplies any extra vote that is needed.</summary>
+    /// <summary>A promotion may raise the quorum by one, but the reachable learner adds that vote itself.</summary>
     private static Member? Promotable(ManagerView view) => view.Membership.Members
         .FirstOrDefault(member => !member.Votes && view.IsDesired(member) && view.IsReachable(member)
             && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
@@ -57,7 +57,7 @@ internal static class ManagerDecider
 /// <summary>The leader's view of the actual and the desired Raft membership.</summary>
 internal sealed record ManagerView
 {
-    /// <summary>Promotion is tried within this lag. Raft checks the exact lag, also in bytes, and may refuse.</summary>
+    /// <summary>Promotion is tried up to this lag. Raft checks the exact lag, also in bytes, and may refuse.</summary>
     private const ulong MaxLagEntries = 1000;
 
     public required Membership Membership { get; init; }
@@ -89,7 +89,6 @@ internal sealed record ManagerView
 
     public bool IsReachable(Member member) => member.Id == Self || Reachable.Contains(member.Id);
 
-    /// <summary>Whether the member's node exists and has the manager role.</summary>
     public bool IsDesired(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
     /// <summary>Each node with the manager role is exactly one voter, and there are no other members.</summary>
@@ -126,7 +125,7 @@ internal abstract record ManagerStep
 /// <summary>Keeps the manager addresses in the stored nodes in sync with the Raft membership.</summary>
 internal static class ManagerAddresses
 {
-    /// <summary>The nodes whose manager address is outdated, corrected. A node without a member gets none.</summary>
+    /// <summary>Returns the outdated nodes, corrected. The address is cleared if a node is no Raft member.</summary>
     public static ImmutableArray<Node> Outdated(ManagerView view, DateTimeOffset now)
     {
         var members = new Dictionary<string, Member>(StringComparer.Ordinal);

@@ -20,11 +20,10 @@ internal static class CredentialProblems
                 continue;
             var (kind, flag) = last.Kind == CredentialKind.Token ? ("token", " --token") : ("certificate", "");
             var tense = last.ExpiresAt > now ? "expires" : "expired";
-            var finding = new Finding(Severity.Warn, "credentials",
+            yield return new Problem(ProblemKind.Credential, user.Name, new Finding(Severity.Warn, "credentials",
                 $"the {kind} of user {user.Name} {tense} at {Validity.Text(last.ExpiresAt)}",
                 "the user has no other credential that lasts longer",
-                $"run swarmnet user issue {user.Name}{flag}, and hand the new {kind} over");
-            yield return new Problem(ProblemKind.Credential, user.Name, finding) { MayBeTransient = false };
+                $"run swarmnet user issue {user.Name}{flag}, and hand the new {kind} over")) { MayBeTransient = false };
         }
     }
 

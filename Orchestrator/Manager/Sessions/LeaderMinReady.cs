@@ -6,15 +6,15 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
 /// Enforces <see cref="Assignment.MinReady"/> (Kubernetes' <c>minReadySeconds</c>) for agents before version 0.4, which
-/// ignore it. A task that is reported as running is stored as starting, and so gets no traffic, until it listens and
-/// its stored status has not changed for that period. A new leader can continue from that status. Pure.
+/// ignore it. The leader stores a running task as starting, so it gets no traffic, until it listens on a port and its
+/// stored status has been unchanged for that period. The wait survives a change of leader. Pure.
 /// </summary>
 internal static class LeaderMinReady
 {
     public static bool AwaitsMinReady(ServiceTask? task) =>
         task?.Status is { State: TaskState.Starting, MinReady: MinReadyKind.Leader };
 
-    /// <summary>Rebuilds the withheld report, which the agent does not repeat.</summary>
+    /// <summary>Rebuilds the agent's "running" report from the stored status. The agent sends it only once.</summary>
     public static ReportedStatus ReportOf(ServiceTask task) => new(task.NodeId!.Value, new TaskStatusUpdate
     {
         TaskId = task.Id,

@@ -21,7 +21,6 @@ internal sealed class ManagerProbe(TimeProvider time)
             return await IdentifyAsync(address, ClusterConnector.ForJoining(ca, time), limited);
         }, ct);
 
-    /// <summary>Returns the manager's identity from the TLS handshake.</summary>
     public static async Task<PeerIdentity> IdentifyAsync(
         string address, ClusterConnector connector, CancellationToken ct)
     {
@@ -32,7 +31,8 @@ internal sealed class ManagerProbe(TimeProvider time)
     }
 
     /// <summary>The leader's advertised address, which nodes keep instead of the discovered one.</summary>
-    /// <remarks>That may be a TCP relay, which managers would take for the node, and send its traffic to.</remarks>
+    /// <remarks>The discovered address may be a TCP relay. Managers would mistake the relay's address for the node's,
+    /// and send the node's traffic there.</remarks>
     public Task<string> LeaderAsync(string address, ClusterConnector connector, CancellationToken ct) =>
         WithTimeoutAsync($"the manager at {address} knows no leader", async limited =>
         {

@@ -22,7 +22,6 @@ internal sealed class StatusOutbox(TimeProvider clock)
     private bool _isUrgent;
     private string _errorOverride = "";
 
-    /// <summary>When the oldest waiting status was queued.</summary>
     private long _waitingSince;
 
     /// <summary>Called when there may be a report to send.</summary>

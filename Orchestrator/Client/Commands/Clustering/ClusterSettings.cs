@@ -2,7 +2,6 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Commands.Clustering;
 
-/// <summary>The cluster settings that <c>init</c> and <c>update</c> share.</summary>
 internal static class ClusterSettings
 {
     public static IEnumerable<Option> Options() =>

@@ -53,7 +53,7 @@ internal static class StackConflicts
     public static string SubjectOf(PlannedService service) =>
         StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}";
 
-    /// <summary>An external network has no create request. A shared one belongs to no stack.</summary>
+    /// <summary>A network without a create request is external. Shared networks belong to no stack.</summary>
     private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
     {
         foreach (var (name, request, location) in plan.Networks.Where(network => !network.IsShared))
@@ -100,7 +100,8 @@ internal static class StackConflicts
             : $"external {kind} {file.Name} does not exist: create it with "
                 + $"swarmnet {kind} create {file.Name} FILE, or replace external with file"));
 
-    /// <summary>Replacing it would change other owners' services, and removing the stack would delete it.</summary>
+    /// <summary>Reports a secret or config that would be replaced, but does not belong to the stack. Replacing it would
+    /// change the services of other owners, and removing the stack would then delete it.</summary>
     private static IEnumerable<ComposeProblem> NotOwned(
         string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileStep> steps) =>
         from pair in planned.Zip(steps, (file, step) => (file, step))
@@ -109,7 +110,7 @@ internal static class StackConflicts
         select Error(pair.file.Location, $"{kind} {pair.file.Name} already exists with different content and does not "
             + $"belong to this stack: {RenameHint(plan)}");
 
-    /// <summary>The managers ignore the case of names, and cannot rename.</summary>
+    /// <summary>Names are case-insensitive on the managers, and a secret or config cannot be renamed.</summary>
     private static IEnumerable<ComposeProblem> CaseMismatches(
         string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
         .Where(file => file.Request is not null)

@@ -3,7 +3,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Traffic;
 
-/// <summary>The columns of <c>top</c> for HTTP requests.</summary>
 internal static class TrafficColumns
 {
     private const string Unknown = "--";

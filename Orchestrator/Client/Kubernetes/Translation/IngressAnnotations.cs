@@ -4,7 +4,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The annotations with which an Ingress configures its controller.</summary>
 internal static class IngressAnnotations
 {
     public const string RewriteTarget = Nginx + "rewrite-target";

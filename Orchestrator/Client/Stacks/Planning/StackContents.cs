@@ -17,7 +17,6 @@ internal sealed class StackContents
     private readonly string _kind;
     private readonly ProjectSources _project;
 
-    /// <param name="kind"><see cref="Secrets"/> or <see cref="Configs"/></param>
     public StackContents(Section root, string kind, StackNaming naming, ProjectSources project)
     {
         (_kind, _project) = (kind, project);

@@ -6,7 +6,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>The services to rebalance, and the limits.</summary>
 /// <param name="MaxMoves">includes moves in progress</param>
 /// <param name="WithLocalData">also moves tasks whose data stays behind on their node</param>
 public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves, bool WithLocalData)
@@ -21,7 +20,6 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
     public TimeSpan MinAge { get; init; } = TimeSpan.FromMinutes(1);
 }
 
-/// <summary>A proposed move of a running task.</summary>
 /// <param name="Why">the user-facing reason</param>
 public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why)
 {

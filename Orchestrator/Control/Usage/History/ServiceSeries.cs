@@ -3,26 +3,26 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Builds one service's usage time series. A sample sums one reading of each task. A step (time bucket) merges
-/// samples and OOM kills into one history row. A mark annotates a step with its deployments and scaling.</summary>
+/// <summary>Builds one service's usage time series. Each sample is the sum over its tasks. Samples and OOM kills are
+/// aggregated into time buckets, and each bucket is annotated with its deployments and scaling.</summary>
 internal sealed class ServiceSeries(ServiceId id)
 {
-    /// <summary>If a smaller share of the tasks is sampled, an extrapolated sum could mimic a change of load.</summary>
+    /// <summary>The share of the tasks that must report. With fewer, extrapolation could fake a load change.</summary>
     private const double MinCoverage = 0.8;
 
     /// <summary>A throttled task is measured slightly below its limit.</summary>
     private const double AtLimitRatio = 0.9;
 
     private readonly ulong _key = HistoryRow.KeyOf(id);
-    private MetricAccumulator _step;
-    private HistoryMark? _mark;
+    private MetricAccumulator _bucket;
+    private HistoryMark? _annotation;
     private Sums _sums;
 
     private Service? _service;
     private ulong _replicas;
     private double _cpuLimit = double.NaN;
 
-    // The task maps as last counted, compared by reference.
+    // The task maps that were last processed. They are immutable, so the same reference means that nothing changed.
     private object? _countedTasks;
     private SortedMap<ServiceTask>? _seenFailures;
     private int _running;
@@ -39,42 +39,42 @@ internal sealed class ServiceSeries(ServiceId id)
         _sums.MaxMemory = Math.Max(_sums.MaxMemory, task.Memory);
     }
 
-    /// <summary>Ends the sample that the calls of <see cref="Add(UsageRates)"/> belong to.</summary>
+    /// <summary>Completes the sample, after <see cref="Add(UsageRates)"/> was called for each reporting task.</summary>
     /// <param name="since">changes before this time have been recorded</param>
     public void EndSample(
         StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset since, DateTimeOffset now)
     {
         RecordSpecChanges(state, service, since, now.ToUnixTimeSeconds());
         RecordOomKills(state, since);
-        // A task needs two readings before it is reported.
+        // A rate needs two readings, so a task that has just started is not expected to report yet.
         CountTasks(state, now - (2 * usage.Period) - TimeSpan.FromSeconds(5));
         var scale = ExtrapolationFactor();
-        _step.Add(UsageMetric.Cpu, _sums.Cpu * scale);
-        _step.Add(UsageMetric.Memory, _sums.Memory * scale);
-        _step.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
-        _step.Add(UsageMetric.NetworkOut, _sums.NetworkOut * scale);
-        _step.Add(UsageMetric.Tasks, _running);
+        _bucket.Add(UsageMetric.Cpu, _sums.Cpu * scale);
+        _bucket.Add(UsageMetric.Memory, _sums.Memory * scale);
+        _bucket.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
+        _bucket.Add(UsageMetric.NetworkOut, _sums.NetworkOut * scale);
+        _bucket.Add(UsageMetric.Tasks, _running);
         if (usage.RequestsOf(id) is { IsComplete: true } requests)
-            _step.Add(UsageMetric.Requests, requests.PerSecond);
+            _bucket.Add(UsageMetric.Requests, requests.PerSecond);
         if (_sums.Count > 0)
         {
-            _step.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu);
-            _step.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
-            _step.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu);
-            _step.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
+            _bucket.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu);
+            _bucket.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
+            _bucket.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu);
+            _bucket.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
         }
         _sums = default;
     }
 
     public void EndStep(List<HistoryRow> rows)
     {
-        rows.Add(_step.ToRow(_key));
-        if (_mark is { } mark)
+        rows.Add(_bucket.ToRow(_key));
+        if (_annotation is { } mark)
             rows.Add(HistoryRow.Of(_key, mark));
-        (_step, _mark) = (default, null);
+        (_bucket, _annotation) = (default, null);
     }
 
-    /// <summary>Scales the sums up for tasks without a sample. NaN if too many are missing.</summary>
+    /// <summary>The factor that compensates for tasks that did not report. NaN if too many are missing.</summary>
     private double ExtrapolationFactor()
     {
         if (_sums.Count == 0)
@@ -90,14 +90,14 @@ internal sealed class ServiceSeries(ServiceId id)
         if (_service is null)
         {
             if (state.Revision(id, service.TemplateRevision) is { } template && template.Meta.CreatedAt >= since)
-                Add(HistoryMark.Deployment(now, template.Number));
+                Annotate(HistoryMark.Deployment(now, template.Number));
         }
         else
         {
             if (service.TemplateRevision != _service.TemplateRevision)
-                Add(HistoryMark.Deployment(now, service.Revision));
+                Annotate(HistoryMark.Deployment(now, service.Revision));
             if (replicas != _replicas && !service.Spec.Mode.IsPerNode)
-                Add(HistoryMark.Scaling(now, _replicas, replicas));
+                Annotate(HistoryMark.Scaling(now, _replicas, replicas));
         }
         if (!ReferenceEquals(service, _service))
             _cpuLimit = service.Spec.Template.TotalLimits() is { NanoCpus: > 0 } max ? max.NanoCpus / 1e9 : double.NaN;
@@ -112,7 +112,7 @@ internal sealed class ServiceSeries(ServiceId id)
         foreach (var task in failures.Values)
             if ((_seenFailures is null ? task.Meta.UpdatedAt >= since : !_seenFailures.ContainsKey(task.Key))
                 && OomKills.LimitOf(state, task) is { } limit)
-                _step.Add(UsageMetric.OomKillLimit, limit);
+                _bucket.Add(UsageMetric.OomKillLimit, limit);
         _seenFailures = failures;
     }
 
@@ -130,7 +130,7 @@ internal sealed class ServiceSeries(ServiceId id)
             }
     }
 
-    private void Add(HistoryMark mark) => _mark = _mark?.MergeWith(mark) ?? mark;
+    private void Annotate(HistoryMark mark) => _annotation = _annotation?.MergeWith(mark) ?? mark;
 
     private struct Sums
     {

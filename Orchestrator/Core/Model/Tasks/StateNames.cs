@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>The names of node and update states in the API, events and tables.</summary>
 public static class StateNames
 {
     public static string Name(this NodeRole role) => role switch

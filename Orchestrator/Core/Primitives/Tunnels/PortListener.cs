@@ -27,7 +27,7 @@ public sealed class PortListener : IDisposable
     public IPEndPoint Address => (IPEndPoint)_socket.LocalEndPoint!;
 
     /// <summary>Runs until cancelled, and then waits for its connections.</summary>
-    /// <param name="serve">receives a function that relays the connection; without a call, it is reset</param>
+    /// <param name="serve">gets a function that relays the connection; an unrelayed connection is reset</param>
     public async Task RunAsync(Func<Func<TaskChannel, Task>, Task> serve, CancellationToken ct)
     {
         var connections = new List<Task>();

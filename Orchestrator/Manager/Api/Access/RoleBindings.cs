@@ -63,7 +63,6 @@ internal static class RoleBindings
             RequireCallerHas(caller, grant, reason);
     }
 
-    /// <inheritdoc cref="RequireCallerHas(Caller, StateSnapshot, IEnumerable{RoleBinding}, string)"/>
     public static void RequireCallerHas(Caller caller, Grant grant, string reason)
     {
         if (caller.FirstMissingPermission(grant) is { } missing)

@@ -9,7 +9,6 @@ using Orchestrator.Manager.Api.Scheduling;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
-/// <summary>Changes the cluster's settings, join tokens and keys.</summary>
 internal static class ClusterWrites
 {
     /// <returns>whether the unlock key has changed</returns>
@@ -35,8 +34,7 @@ internal static class ClusterWrites
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);
-        var applied = await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct);
-        if (!applied.Accepted)
+        if (!(await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct)).Accepted)
             throw ApiException.OutOfSequence();
         return next.UnlockKey != cluster.UnlockKey;
     }

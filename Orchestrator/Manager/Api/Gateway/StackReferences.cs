@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Manager.Api.Gateway;
 
 /// <summary>
-/// Resolves the secret, config and service names in a service's ingress (domain) labels. Docker's client omits the
-/// stack's prefix there, so NAME means STACK_NAME if that exists. A name that the stored spec uses keeps its meaning.
+/// Resolves the secret, config and service names in a service's ingress labels. Docker's client does not add the stack
+/// prefix there, so NAME resolves to STACK_NAME if that exists. A name in the stored spec keeps its earlier resolution.
 /// </summary>
 /// <param name="stored">null for a new service</param>
 internal sealed class StackReferences(ManagerContext manager, ServiceSpec? stored)
@@ -31,8 +31,8 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         return spec with { Labels = labels };
     }
 
-    /// <summary>Docker's client creates services in random order, so STACK_NAME may not exist yet. The stored spec then
-    /// decides. Failing that, the prefix is added unless NAME exists.</summary>
+    /// <summary>Docker's client creates services in random order, so STACK_NAME may not exist yet. In that case, the
+    /// form that the stored spec uses is kept. If it uses neither, the prefix is added unless NAME exists.</summary>
     private string ResolveService(string stack, string name, List<string> storedNames)
     {
         if (SendsFullNames || name.StartsWith($"{stack}_", StringComparison.Ordinal))

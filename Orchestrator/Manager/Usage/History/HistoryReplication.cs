@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Usage.History;
 internal sealed record HistorySources(bool IsLeader, ImmutableArray<string> Addresses);
 
 /// <summary>
-/// Fills the gaps in this manager's usage history: frames, one per time step, at several resolutions (tiers). A
-/// follower fetches from the leader. The leader fetches from all others before it downsamples, so gaps do not spread.
+/// Fills the gaps in this manager's usage history by copying frames: all samples of a time bucket at one resolution.
+/// A follower fetches from the leader. The leader fetches from all others before it downsamples, so gaps do not spread.
 /// </summary>
 internal sealed partial class HistoryReplication(
     HistoryStore history, Func<HistorySources> sources,
@@ -80,19 +80,19 @@ internal sealed partial class HistoryReplication(
         }
     }
 
-    private void Downsample(HistoryTier finer, HistoryTier tier)
+    private void Downsample(HistoryTier finer, HistoryTier coarser)
     {
-        // The recorder stores a frame up to one step late, so the newest frame marks the end of the complete data.
+        // A frame is stored up to one step late, so the data is complete only up to the newest stored frame.
         var now = Now;
         var newest = history.FrameStarts(HistoryTier.Finest).Where(start => start <= now).DefaultIfEmpty().Max();
-        var completeUntil = Math.Max(newest + HistoryTier.Finest.Step, now - tier.Step);
-        var missing = history.FrameStarts(finer).Select(start => HistoryTier.Floor(start, tier.Step))
-            .Where(start => start + tier.Step <= completeUntil && start >= now - tier.Retention)
-            .Where(start => !history.Has(tier, start)).Distinct().Order().ToArray();
+        var completeUntil = Math.Max(newest + HistoryTier.Finest.Step, now - coarser.Step);
+        var missing = history.FrameStarts(finer).Select(start => HistoryTier.Floor(start, coarser.Step))
+            .Where(start => start + coarser.Step <= completeUntil && start >= now - coarser.Retention)
+            .Where(start => !history.Has(coarser, start)).Distinct().Order().ToArray();
         foreach (var start in missing)
         {
             var count = 0;
-            for (var part = start; part < start + tier.Step; part += finer.Step)
+            for (var part = start; part < start + coarser.Step; part += finer.Step)
             {
                 if (count == _finerFrames.Count)
                     _finerFrames.Add([]);
@@ -100,7 +100,7 @@ internal sealed partial class HistoryReplication(
                 count += _finerFrames[count].Count > 0 ? 1 : 0; // an empty frame's buffer is used for the next one
             }
             Downsampling.Merge(CollectionsMarshal.AsSpan(_finerFrames)[..count], _merged);
-            history.Append(tier, start, CollectionsMarshal.AsSpan(_merged));
+            history.Append(coarser, start, CollectionsMarshal.AsSpan(_merged));
             if (!history.IsWritable)
                 return;
         }

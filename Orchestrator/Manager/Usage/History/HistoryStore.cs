@@ -5,22 +5,25 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>This manager's usage time series. A tier is one resolution, and a frame holds the rows of one time bucket.
-/// Thread-safe; readers do not wait for writers. A disk error is logged and leaves a gap, but is not thrown.</summary>
+/// <summary>
+/// This manager's usage time series, stored at several resolutions. A frame is the unit of storage: the samples of all
+/// services and nodes for one time bucket. <c>start</c> is always the bucket's start in Unix seconds.
+/// Thread-safe; readers do not wait for writers. A disk error is logged and leaves a gap, but is not thrown.
+/// </summary>
 internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
 {
-    /// <summary>Frames of the finest tier up to this size are written once a minute, to spare flash storage.</summary>
-    private const int MaxBufferedRows = 256;
+    /// <summary>Finest-resolution frames up to this size are written once a minute, to spare flash storage.</summary>
+    private const int MaxBufferedSamples = 256;
 
     private const int MaxBufferedFrames = 6;
 
-    /// <summary>Twice the default of <c>--min-free-disk</c>: the history must not make a disk count as full.</summary>
-    private static readonly FreeSpaceThreshold Reserve = new(10, 2L << 30);
+    /// <summary>Twice the default of <c>--min-free-disk</c>, so that the history never causes disk pressure.</summary>
+    private static readonly FreeSpaceThreshold MinFreeSpace = new(10, 2L << 30);
 
     private readonly string _directory;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Lazy<Dictionary<int, TierFiles>> _tiers;
+    private readonly Lazy<Dictionary<int, TierFiles>> _filesByStep;
     private readonly Lock _writing = new();
     private volatile ImmutableDictionary<long, HistoryRow[]> _buffered = ImmutableDictionary<long, HistoryRow[]>.Empty;
     private volatile bool _isFailing;
@@ -29,7 +32,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     public HistoryStore(string directory, TimeProvider time, ILogger logger)
     {
         (_directory, _time, _logger) = (directory, time, logger);
-        _tiers = new(Load);
+        _filesByStep = new(Load);
     }
 
     public Func<string, DiskSpace?> MeasureDisk { private get; init; } = DiskSpace.Of;
@@ -40,14 +43,14 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     private long Now => _time.GetUtcNow().ToUnixTimeSeconds();
 
     public bool Has(HistoryTier tier, long start) =>
-        Buffered(tier, start) is not null || _tiers.Value[tier.Step].SegmentWith(start) is not null;
+        Buffered(tier, start) is not null || _filesByStep.Value[tier.Step].SegmentWith(start) is not null;
 
     /// <summary>Unordered. A frame that is being written may appear twice.</summary>
     public IEnumerable<long> FrameStarts(HistoryTier tier) =>
-        (tier == HistoryTier.Finest ? _buffered.Keys : []).Concat(_tiers.Value[tier.Step].FrameStarts);
+        (tier == HistoryTier.Finest ? _buffered.Keys : []).Concat(_filesByStep.Value[tier.Step].FrameStarts);
 
     /// <summary>Stores a frame, unless one with that start exists.</summary>
-    /// <param name="rows">in the order of their keys; they receive their checksums</param>
+    /// <param name="rows">the samples, sorted by key; their checksums are set in place</param>
     public void Append(HistoryTier tier, long start, Span<HistoryRow> rows)
     {
         foreach (ref var row in rows)
@@ -56,7 +59,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         {
             if (_isDisposed || rows.IsEmpty || start < 0 || Has(tier, start))
                 return;
-            if (tier == HistoryTier.Finest && rows.Length <= MaxBufferedRows && _buffered.Count < MaxBufferedFrames)
+            if (tier == HistoryTier.Finest && rows.Length <= MaxBufferedSamples && _buffered.Count < MaxBufferedFrames)
             {
                 _buffered = _buffered.Add(start, rows.ToArray());
                 return;
@@ -66,7 +69,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
     }
 
-    /// <summary>Replaces the content of the list with the rows of a frame whose checksum is valid.</summary>
+    /// <summary>Replaces the list's content with the frame's samples. Drops samples with a wrong checksum.</summary>
     public void ReadFrame(HistoryTier tier, long start, List<HistoryRow> rows)
     {
         rows.Clear();
@@ -75,7 +78,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
             if (Buffered(tier, start) is { } buffered)
                 rows.AddRange(buffered);
             else
-                _tiers.Value[tier.Step].SegmentWith(start)?.Read(start, rows);
+                _filesByStep.Value[tier.Step].SegmentWith(start)?.Read(start, rows);
             rows.RemoveAll(row => !row.IsIntact(start));
         }
         catch (Exception e) when (IsDiskError(e))
@@ -108,7 +111,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
         return new(first, step, rows.DrainToImmutable());
 
-        // The newest steps are not downsampled yet, so a missing frame is read from a finer tier.
+        // The newest buckets are not downsampled yet, so a missing frame is read from a finer resolution.
         void Collect(HistoryTier source, long begin, long end)
         {
             for (var start = begin; start < end; start += source.Step)
@@ -135,8 +138,8 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
             {
                 _writing.Exit();
             }
-        if (_tiers.IsValueCreated)
-            foreach (var files in _tiers.Value.Values)
+        if (_filesByStep.IsValueCreated)
+            foreach (var files in _filesByStep.Value.Values)
                 files.Dispose();
     }
 
@@ -156,7 +159,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
         try
         {
-            return _tiers.Value[tier.Step].SegmentWith(start)?.Find(start, key, ref position);
+            return _filesByStep.Value[tier.Step].SegmentWith(start)?.Find(start, key, ref position);
         }
         catch (Exception e) when (IsDiskError(e))
         {
@@ -177,9 +180,9 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         try
         {
             if (MeasureDisk(Path.GetDirectoryName(_directory)!) is { } disk
-                && disk.FreeBytes < Reserve.BytesOf(disk.TotalBytes))
+                && disk.FreeBytes < MinFreeSpace.BytesOf(disk.TotalBytes))
                 throw new IOException($"only {Amounts.OfBytes(disk.FreeBytes)} of disk space is free");
-            var files = _tiers.Value[tier.Step];
+            var files = _filesByStep.Value[tier.Step];
             files.Open(start).Append(start, rows);
             files.Trim(Now);
             if (_isFailing)

@@ -2,7 +2,6 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>The state that all requests share: the current routing table, and the state of the process.</summary>
 internal sealed class ProxyState(string instance, TimeProvider time)
 {
     private readonly Lock _applying = new();

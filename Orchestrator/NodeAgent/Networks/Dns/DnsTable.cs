@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
 /// The DNS names of a node's networks. The daemon writes the table to a JSON file, which the DNS server reloads.
-/// "Asker", "client" and "caller" are that file's names for one thing: a container that sends queries.
+/// A client is a container that sends queries. The JSON field names also call it an "asker" or a "caller".
 /// </summary>
 public sealed record DnsTable
 {
@@ -15,7 +15,7 @@ public sealed record DnsTable
     /// <summary>By client address: the upstream settings of clients that do not use the host's name servers.</summary>
     public Dictionary<string, DnsClient> Clients { get; set; } = [];
 
-    /// <summary>By client address: the tasks for which some names resolve differently.</summary>
+    /// <summary>By client address: the data for names whose records depend on the querying task.</summary>
     public Dictionary<string, DnsCaller> Callers { get; set; } = [];
 
     /// <summary>By network number.</summary>
@@ -37,17 +37,16 @@ public sealed record DnsTable
 
 /// <summary>Where a client's queries for names outside the cluster are sent.</summary>
 /// <param name="Servers">the service's <c>--dns</c> addresses</param>
-/// <param name="AsksEngine">query the engine's resolver first: it has the names on the engine's own networks</param>
+/// <param name="AsksEngine">query Docker's embedded DNS server first, which knows the engine's own networks</param>
 /// <param name="IsGuest">the client is a standalone container, not a task; the JSON file keeps this name</param>
 public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
-/// <summary>The names of one network.</summary>
 public sealed record NamedNetwork
 {
     /// <summary>The network's name: <c>NAME.NETWORK</c> is resolved on this network only.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>The queries of a client that is only on internal networks are not forwarded from the host.</summary>
+    /// <summary>If all networks of a client are internal, its queries are not forwarded from the host.</summary>
     public bool Internal { get; init; }
 
     /// <summary>By name in lower case: a service, an alias, <c>tasks.NAME</c>, a task.</summary>
@@ -65,28 +64,27 @@ public sealed record NamedNetwork
 /// <param name="Self">null without a subdomain</param>
 public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
 
-/// <summary>The addresses to which a task's own service name resolves for it, instead of the ready tasks.</summary>
+/// <summary>When a task queries its own service's name, it gets these addresses instead of the ready tasks'.</summary>
 /// <param name="Addresses">by the network's name</param>
 public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses> Addresses);
 
-/// <summary>A task's own full name, which it resolves whether it is ready or not.</summary>
+/// <summary>A task's own fully qualified name, which the task can resolve even before it is ready.</summary>
 /// <param name="Name"><c>HOST.SUBDOMAIN.NAMESPACE</c></param>
 public sealed record DnsSelf(string Name, NamedAddresses Addresses);
 
-/// <summary>The records of a service name, which is like a Kubernetes Service.</summary>
+/// <summary>The DNS records of a service name object, swarmnet's equivalent of a Kubernetes Service.</summary>
 /// <param name="Hosts">its tasks, by host name</param>
 /// <param name="ExternalName">the target of its CNAME record; empty if it has none</param>
 public sealed record DnsServiceName(
     string Stack, NamedAddresses Addresses, Dictionary<string, DnsHost> Hosts, DnsPort[] Ports, string ExternalName);
 
-/// <param name="IsListed">it has SRV records</param>
-/// <param name="HasSubdomain">the service name is its subdomain, so reverse lookups prefer it</param>
+/// <param name="IsListed">whether the task has SRV records</param>
+/// <param name="HasSubdomain">whether the service name is the task's subdomain, so reverse lookups prefer it</param>
 public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSubdomain);
 
 /// <param name="Label"><c>_NAME._PROTOCOL</c></param>
 public sealed record DnsPort(string Label, int Number);
 
-/// <summary>The addresses to which a name resolves.</summary>
 /// <param name="IsVirtual">a virtual IP, which is stable for the service's lifetime</param>
 /// <param name="IsTask">the name of one task, which reverse lookups return</param>
 /// <param name="IsService">the name or an alias of a service, which also resolves with its namespace</param>

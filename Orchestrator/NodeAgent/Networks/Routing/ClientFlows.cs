@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// Ends the connections to tasks that are stopping or removed. A conntrack entry (a flow) would keep sending its client
+/// Ends the connections to stopping or removed tasks. Otherwise a conntrack entry (flow) would keep routing its client
 /// to the same task, and a client that only waits for a response would never notice that the task's host has failed.
 /// </summary>
 /// <param name="netns">the path of the router's network namespace</param>
@@ -16,7 +16,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
 
     private const string Unanswered = "SYN_SENT";
 
-    private readonly Conntrack _table = new(programs, netns);
+    private readonly Conntrack _conntrack = new(programs, netns);
     private readonly long _createdAt = time.GetTimestamp();
 
     private readonly Dictionary<string, ResetSchedule> _resets =
@@ -27,40 +27,41 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
 
     internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
-    /// <summary>Moves these tasks' clients to other tasks with their next packet. Keeps open connections.</summary>
+    /// <summary>Resets the connections to removed tasks. UDP flows and unanswered handshakes to stopping tasks move to
+    /// other tasks with their next packet, but open connections to stopping tasks are kept.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">addresses of tasks that still run, but no longer serve</param>
-    /// <param name="isRemoved">whether the connection's task is removed; its entry is deleted after a reset</param>
-    /// <param name="redirected">addresses of removed tasks, whose node may forward their clients elsewhere</param>
-    /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
+    /// <param name="isRemoved">whether a flow's task is removed; its conntrack entry is deleted after the reset</param>
+    /// <param name="redirected">addresses of removed tasks whose node may forward their clients to another task</param>
+    /// <returns>the addresses in <paramref name="redirected"/> that have open connections, which are kept</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
         string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isRemoved,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
-        var flows = Array.FindAll(await _table.ListAsync(family, ct), flow => !IsToOutsideServer(flow));
-        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
+        var flows = Array.FindAll(await _conntrack.ListAsync(family, ct), flow => !IsToExternalServer(flow));
+        var kept = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
             .Select(flow => flow.Server).ToHashSet();
         var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark // set by RefuseOthersAsync
-            || (!inUse.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
+            || (!kept.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
         var resets = _resets[family];
-        var toChallenge = DueChallenges(resets, flows, dead, inUse);
+        var toChallenge = DueChallenges(resets, flows, dead, kept);
 
-        // Deleting a live entry moves its client to another task. That is done only for UDP and unanswered handshakes.
-        var movable = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
-        await _table.DeleteAsync(
+        // Deleting a conntrack entry moves its client to another task. That is safe only for UDP and unanswered SYNs.
+        var movable = flows.Where(flow => leaving.Contains(flow.Server) || kept.Contains(flow.Server)).ToArray();
+        await _conntrack.DeleteAsync(
             family, [.. dead.Where(flow => !resets.Contains(flow)), .. movable.Where(flow => flow.IsUdp)], ct);
         ChallengeSegments.Send(netns, toChallenge);
         await DeleteLostHandshakesAsync(Array.FindAll(movable, flow => flow.State == Unanswered), ct);
-        return inUse;
+        return kept;
     }
 
-    /// <summary>A challenge (RFC 5961) makes an idle client send a segment, which gets a reset if its connection is
-    /// dead. Connections to addresses in use are challenged too, because the task's host may have rebooted.</summary>
-    private List<Flow> DueChallenges(ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> inUse)
+    /// <summary>Selects the idle clients to provoke into a challenge ACK (RFC 5961), which gets a reset if the
+    /// connection is dead. Redirected connections are included, because the task's host may have rebooted.</summary>
+    private List<Flow> DueChallenges(ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> kept)
     {
-        var waiting = _table.AwaitingServer(
-            Array.FindAll(flows, flow => dead.Contains(flow) || inUse.Contains(flow.Server) || resets.Contains(flow)));
+        var waiting = _conntrack.AwaitingServer(
+            Array.FindAll(flows, flow => dead.Contains(flow) || kept.Contains(flow.Server) || resets.Contains(flow)));
         return resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
     }
 
@@ -69,38 +70,38 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         if (unanswered.Length == 0)
             return;
         await Task.Delay(HandshakeTime, time, ct);
-        _table.DeleteUnanswered(unanswered);
+        _conntrack.DeleteUnanswered(unanswered);
     }
 
-    /// <summary>Marks the connections of a virtual IP to any other server, for an immediate reset.</summary>
-    /// <param name="servers">the only valid server (the primary task) of each virtual address</param>
+    /// <summary>Marks each connection that reaches a virtual IP's wrong server, for an immediate reset.</summary>
+    /// <param name="servers">by virtual IP: its only valid server, the primary task</param>
     /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
     internal async Task RefuseOthersAsync(
         string family, IReadOnlyDictionary<IPAddress, IPAddress> servers, CancellationToken ct)
     {
         if (servers.Count == 0)
             return;
-        var flows = await _table.ListAsync(family, ct);
-        _table.SetMark(
+        var flows = await _conntrack.ListAsync(family, ct);
+        _conntrack.SetMark(
             flows.Where(flow => flow is { HasPorts: true, Mark: 0 }
                 && servers.TryGetValue(flow.Destination, out var server) && !flow.Server.Equals(server)),
             RouterRules.ResetMark);
     }
 
-    /// <summary>The next datagram to these virtual addresses or published ports follows the current rules.</summary>
+    /// <summary>Deletes the UDP flows to these virtual IPs and published ports, so that current rules apply.</summary>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task ResetUdpAsync(
         string family, IReadOnlySet<IPAddress> destinations, IReadOnlySet<uint> ports, CancellationToken ct)
     {
-        var flows = await _table.ListAsync(family, ct);
+        var flows = await _conntrack.ListAsync(family, ct);
         var changed = flows.Where(flow => flow.IsUdp && (destinations.Contains(flow.Destination)
             || (ports.Contains(flow.Port) && OverlayAddresses.IsDnatTarget(flow.Destination))));
-        await _table.DeleteAsync(family, [.. changed], ct);
+        await _conntrack.DeleteAsync(family, [.. changed], ct);
     }
 
-    /// <summary>An outside server may have an address in the subnet of a network that its client is not on. A task's
-    /// call to a published port has the same mark, but its destination is translated.</summary>
-    private static bool IsToOutsideServer(Flow flow) =>
+    /// <summary>A server outside the cluster may have a task's address, if its client is not on that task's network.
+    /// A task's connection to a published port has the outbound mark too, but DNAT changes its destination.</summary>
+    private static bool IsToExternalServer(Flow flow) =>
         flow.Mark == RouterRules.OutboundMark && flow.Server.Equals(flow.Destination);
 
     /// <summary>An unanswered connection counts too: its handshake may complete at any moment.</summary>

@@ -18,7 +18,8 @@ internal sealed class OwnedContainers
 
     public void Remove(string id) => _ids.TryRemove(id, out _);
 
-    /// <summary>Each full listing bounds the size. A concurrently added ID may be lost, and is rechecked.</summary>
+    /// <summary>Called with each full container listing, which bounds the cache's size. An ID that is added at the same
+    /// time may be lost, which only causes another engine call.</summary>
     public void Replace(IEnumerable<string> ids) => _ids = new ConcurrentDictionary<string, bool>(
         ids.Select(id => KeyValuePair.Create(id, IsComplete(id))));
 }

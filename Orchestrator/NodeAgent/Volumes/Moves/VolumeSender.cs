@@ -3,8 +3,8 @@ using Orchestrator.NodeAgent.Volumes.TreeSync;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>The source's end of a volume move. Each pass sends what differs from an index of the receiver's files; the
-/// final one runs after the tasks have stopped. It never writes to the volumes. Synchronous.</summary>
+/// <summary>The sending side of a volume move. Each pass sends the differences from an index of the receiver's files.
+/// The final pass runs after the tasks have stopped. The sender never writes to the volumes. Synchronous.</summary>
 internal sealed class VolumeSender(
     TransferHost host, ImmutableArray<VolumeReference> volumes, TransferChannel channel, CancellationToken ct)
 {
@@ -71,7 +71,7 @@ internal sealed class VolumeSender(
             sender.Run(root);
         }
         channel.Flush();
-        // A volume that was deleted during the walk would look like one whose files were deleted.
+        // Check that each volume still exists: one deleted during the walk would look as if its files were deleted.
         foreach (var volume in isFinal ? volumes : [])
             channel.Wait(host.LocateUnusedAsync(volume, ct));
     }

@@ -5,17 +5,17 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 /// <param name="Progress">called for each file and block with the bytes read; throws to end the pass</param>
 internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
 {
-    /// <summary>Nothing writes to the tree. The receiver verifies its copy, and no pass follows.</summary>
+    /// <summary>In the final pass, nothing writes to the tree, and the receiver verifies its copy afterwards.</summary>
     public bool IsFinal { get; init; }
 
-    /// <summary>A file changed more recently may change again with the same timestamps, which are coarse.</summary>
+    /// <summary>Timestamps are coarse, so a file changed within this time may change again unnoticed.</summary>
     public TimeSpan MinStampAge { get; init; } = TimeSpan.FromSeconds(2);
 }
 
 /// <summary>
-/// One rsync-like pass over a directory tree that may be changing. It merges a sorted walk with <c>old</c>, the index
-/// of what the receiver has, writes the instructions that make the two equal to <c>output</c>, and the new index to
-/// <c>index</c>. A file is skipped if its stamp (inode, size, mtime and ctime) is unchanged. Synchronous.
+/// One rsync-like pass over a directory tree that may be changing. It walks the tree in sorted order and compares it
+/// with <c>old</c>, the index of the receiver's files. The differences go to <c>output</c>, and the updated index goes
+/// to <c>index</c>. A file is skipped if its stamp (inode, size, mtime and ctime) is unchanged. Synchronous.
 /// </summary>
 internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter output, TreePass pass) : IDisposable
 {
@@ -23,10 +23,10 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private readonly TreeSummary _summary = new();
     private readonly List<string> _path = [];
 
-    /// <summary>Files with hard links, until all their names were seen.</summary>
+    /// <summary>By device and inode: a hard-linked file's first path, and the number of its unvisited links.</summary>
     private readonly Dictionary<(ulong, ulong), (string Path, uint Unseen)> _links = [];
 
-    /// <summary>How many directories of the path the receiver has entered. It never sees unchanged ones.</summary>
+    /// <summary>How many directories of the current path the receiver has entered. It skips unchanged ones.</summary>
     private int _entered;
 
     private bool _tracksMappedWrites;
@@ -70,7 +70,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             _path.Add(name);
             TreeWire.RequireDepth(depth);
             pass.Progress(0);
-            // The old entry of a file that has just vanished is deleted with the next name.
+            // If the file has just vanished, its old entry remains, and a later call of DeleteOld removes it.
             using (var file = TreeCalls.Find(directory, name))
                 if (file is not null)
                     Visit(file, name, depth);
@@ -181,7 +181,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private void SendFile(SafeFileHandle file, TreeStatus status, bool wasSent, bool isReliable)
     {
         using var content = TreeCalls.OpenForReading(file);
-        // From here on, a write through a memory mapping faults, and so changes the stamp.
+        // After the writeback, a write through mmap causes a page fault, which updates the file's timestamps.
         if (isReliable)
             TreeCalls.WriteBack(content);
         Begin(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
@@ -218,7 +218,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             }
     }
 
-    /// <summary>Erases the receiver's blocks that begin before the end of this one, unless it covers them.</summary>
+    /// <summary>Advances the old index to the end of this block. Punches a hole for each old block on the way that this
+    /// block does not fully overwrite.</summary>
     /// <returns>whether the receiver has this block already</returns>
     private bool ConsumeOldBlocks(TreeBlock block)
     {

@@ -13,21 +13,21 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     /// <summary>Allows two retransmissions of a lost SYN.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3.5);
 
-    /// <summary>With the pool's 1 s check, beats the keep-alive timeouts of Gunicorn (2 s) and Node.js (5 s).</summary>
-    /// <remarks>A POST on a connection that the task closes at the same moment would fail.</remarks>
+    /// <summary>The pool must close an idle connection before the task does, or a POST sent just then would fail. The
+    /// pool checks every second, and the keep-alive timeout is 2 s in Gunicorn and 5 s in Node.js.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(900);
 
-    /// <summary>A task that is suspended, as for a backup, resumes by then even without the managers.</summary>
+    /// <summary>A suspended task resumes after this time at the latest, even if the managers are unreachable.</summary>
     private static readonly TimeSpan SuspensionLease = TimeSpan.FromSeconds(30);
 
     private readonly long _addedAt = time.GetTimestamp();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private volatile HttpMessageInvoker? _client;
     private volatile Origin? _origin;
     private bool _isClosed;
     private int _active;
 
-    /// <summary>As in the newest configuration: the port and the revision can change.</summary>
+    /// <summary>From the newest configuration, because the task's port and revision can change.</summary>
     public ProxyTask Spec { get; set; } = new() { Id = id, Address = "" };
 
     public IPAddress? Source => source;
@@ -42,8 +42,8 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     public int Active => Volatile.Read(ref _active);
 
     /// <summary>
-    /// The task is being stopped, as for a backup, so a request would delay that or be cut off. The lease counts from
-    /// this object's creation: each suspension first removes the task from the routes, and so creates a new one.
+    /// Whether the task is being suspended, as for a backup, so that a request would delay it or be aborted. The lease
+    /// starts when this object is created, because each suspension first removes the task's previous backend.
     /// </summary>
     public bool IsSuspended(long now) => Spec.IsSuspended && time.GetElapsedTime(_addedAt, now) < SuspensionLease;
 
@@ -53,7 +53,7 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
         Interlocked.Increment(ref _active);
         if (_client is { } client)
             return client;
-        lock (_gate)
+        lock (_lock)
             return _isClosed ? null : _client ??= CreateClient();
     }
 
@@ -62,7 +62,7 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     /// <summary>Closes idle connections now, and each busy one when its request has ended.</summary>
     public void Close()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isClosed = true;
             _client?.Dispose();
