@@ -13,17 +13,16 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private IReadOnlyList<ObservedService> _last = [];
     private DeploymentStatusDto? _leaderStatus;
 
-    /// <summary>The stack revision that the leader deploys and judges; null if this client judges instead.</summary>
+    /// <summary>The revision whose outcome the leader reports; null if this client evaluates convergence.</summary>
     public ulong? Revision { get; init; }
 
-    /// <summary>The wait has ended, but the deployment continues after the promotion of its canaries.</summary>
+    /// <summary>The wait has ended because the deployment is paused until its canaries are promoted.</summary>
     public bool AwaitsPromotion => _leaderStatus?.State == DeploymentStatusDto.Paused;
 
     /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
     public bool IsDeployment { get; init; }
 
-    /// <param name="services">names of the services to wait for</param>
-    /// <param name="unchanged">services that were not updated, so that a completed rollback is an earlier one</param>
+    /// <param name="unchanged">services that were not updated. A completed rollback of these is not a failure</param>
     /// <param name="timeout">null waits indefinitely</param>
     /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
     public async Task<int> WatchAsync(

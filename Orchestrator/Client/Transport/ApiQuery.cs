@@ -3,7 +3,6 @@ using System.Text;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>Builds request paths with everything escaped.</summary>
 internal static class ApiQuery
 {
     public static string Path(string collection, string name, string suffix = "") =>

@@ -2,7 +2,6 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>An event about a cluster object.</summary>
 public sealed record EventDto
 {
     public string Type { get; set; } = "";

@@ -2,17 +2,17 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Binds paths before a stack's services are written: pins each service to the node that has the sources of
-/// its bind mounts, like node affinity. The project folder is that of the Compose file.</summary>
+/// <summary>Pins a stack's services to the nodes that have their bind mount sources, like node affinity. It is sent
+/// before the services are created or updated. The project folder is the folder of the Compose file.</summary>
 public sealed record PathBindRequestDto
 {
     /// <summary>All services of the stack, as they will be sent.</summary>
     public IReadOnlyList<ServiceSpecDto>? Services { get; set; }
 
-    /// <summary>For each absolute source to bind, its path relative to the project folder.</summary>
+    /// <summary>Maps the absolute path of each source to its path relative to the project folder.</summary>
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
-    /// <summary>Other sources, bound only for new services. Each lists the hosts where it has content.</summary>
+    /// <summary>Maps other sources to the hosts where they have content. These sources pin only new services.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
 
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
@@ -25,15 +25,15 @@ public sealed record PathBindRequestDto
 /// <summary>The host paths that pin services to nodes: all in a namespace, or those of one request.</summary>
 public sealed record BoundPathsDto
 {
-    /// <summary>For each service, the newest first.</summary>
+    /// <summary>The paths of each service are ordered newest first.</summary>
     public IReadOnlyList<BoundPathDto> Paths { get; set; } = [];
 
     public IReadOnlyList<string> Warnings { get; set; } = [];
 
-    /// <summary>Only in the list: all managers support secrets that hold uploaded project files.</summary>
+    /// <summary>Set only when listing a namespace: all managers support project files uploaded as secrets.</summary>
     public bool AcceptsUploads { get; set; }
 
-    /// <summary>Only in the list: removed services that had writable host paths without a binding.</summary>
+    /// <summary>Set only when listing a namespace: removed services with writable host paths but no pin.</summary>
     public IReadOnlyList<string> RemovedWriters { get; set; } = [];
 }
 
@@ -50,7 +50,7 @@ public sealed record BoundPathDto
     /// <summary>Host name.</summary>
     public string Node { get; set; } = "";
 
-    /// <summary>The node is the manager that responds.</summary>
+    /// <summary>The node is the manager that sent this response.</summary>
     public bool Local { get; set; }
 
     public bool Writable { get; set; }
@@ -71,7 +71,7 @@ public sealed record PathNodesDto
     /// <summary>Every node of the cluster has responded.</summary>
     public bool IsComplete { get; set; }
 
-    /// <summary>Nodes have responded, and none has a socket, a device or a shared file system at these paths.</summary>
+    /// <summary>No responding node has a socket, device or shared file system there. False if none responded.</summary>
     public bool OnLocalDisk { get; set; }
 }
 

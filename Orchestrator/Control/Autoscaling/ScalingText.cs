@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Autoscaling;
 
-/// <summary>Describes decisions with their numbers.</summary>
 public static class ScalingText
 {
     /// <summary>Such as <c>scaled from 2 to 6: cpu 280% per task (target 70%) needs 8; limited by …</c>.</summary>

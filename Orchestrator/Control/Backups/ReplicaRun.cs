@@ -6,12 +6,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Chooses the database replica that runs a backup's dump or restore command. No volume is locked, as another replica
-/// can take over. A "copy" is one replica's volume. A "lineage" is like a PostgreSQL system identifier: an ID of data
-/// that changes when the data is wiped. Each copy has one, and snapshots get one that all replicas share.
-/// Pure; one instance per decision.
-/// </summary>
+/// <summary>Chooses the database replica that runs a backup's dump or restore command. No volume is locked, because
+/// another replica can take over. Pure; create one instance per decision.</summary>
+/// <remarks>A copy is one replica's volume. A lineage is an ID that changes when the data is wiped, like a PostgreSQL
+/// system identifier. Each copy has its own lineage. Snapshots carry the lineage of the whole database instead, so that
+/// it does not matter which replica was dumped.</remarks>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
@@ -21,7 +20,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     private readonly BackupReplica _selection = run.Replica!;
 
-    /// <summary>The chosen replica's copy, with the shared lineage; null if it is gone.</summary>
+    /// <summary>The chosen replica's volume, with the database's lineage; null if the volume is gone.</summary>
     public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
         ? copy with { Origin = _selection.Lineage }
         : null;
@@ -44,7 +43,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     private IEnumerable<Candidate> Eligible => Running
         .Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
 
-    /// <summary>A repository in a folder may be local, so restic stays on one node while the replica changes.</summary>
+    /// <summary>A folder repository may exist on only one node, so restic stays there for every replica.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
     public static NodeId? LastResticNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
     {
@@ -71,8 +70,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return run.IsRestore || Eligible.Any(IsChosen) ? Copy! : throw NotReady(_selection.Volume);
     }
 
-    /// <summary>Retries a failed dump on another replica. Failing that, backs up wiped data as a new lineage.</summary>
-    /// <returns>the backup in the phase from which it is retried; null if the step's result is final</returns>
+    /// <summary>Retries a failed dump on another replica. If none should be tried and the data appears to have been
+    /// wiped, retries on the same replica with a new lineage.</summary>
+    /// <returns>the backup in the phase from which it is retried; null if the result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
         var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
@@ -87,10 +87,10 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             : null;
     }
 
-    /// <summary>The data starts a new lineage only if no running replica is left from the last run.</summary>
+    /// <summary>Sets the database's lineage. A new one starts if none of the last run's replicas still runs.</summary>
     public BackupRun WithLineage(SnapshotHistory history) => _selection.Lineage.Length > 0
         ? run
-        : run with { Replica = _selection with { Lineage = ContinuedLineage(history) ?? run.Id } };
+        : run with { Replica = _selection with { Lineage = ExistingLineage(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
@@ -102,13 +102,13 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         var repository = run.Settings.Repository;
         if (LastResticNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) is { } previous)
             return previous;
-        // For a folder, prefer the first replica's node: unlike the primary's, it is found again without earlier runs.
+        // For a folder, prefer the first replica's node. The primary can change, but this choice is repeatable.
         return repository.IsFolder && _selection.Failed.IsEmpty
             ? Copies.First(copy => state.Node(copy.NodeId) is { IsReady: true }).NodeId
             : chosen.NodeId;
     }
 
-    /// <summary>Only the primary's dump proves a wipe: another replica may just not have caught up.</summary>
+    /// <summary>A shrunken dump proves a wipe only on the primary. Another replica may just lag behind.</summary>
     private bool ShouldTryAnotherReplica(ResticResult result)
     {
         var isPrimaryWiped = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
@@ -116,7 +116,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return !isPrimaryWiped && hasTriesLeft && Eligible.Any(replica => !IsChosen(replica));
     }
 
-    private string? ContinuedLineage(SnapshotHistory history)
+    private string? ExistingLineage(SnapshotHistory history)
     {
         var last = new BackupCatalog(state).Runs[run.Subject]
             .Where(past => past is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
@@ -127,12 +127,13 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return Running.Any(replica => earlier.Copies.Contains(replica.Copy.Lineage)) ? lineage : null;
     }
 
-    /// <summary>Without a record of earlier replicas, a running one that predates the snapshot continues it.</summary>
+    /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's lineage is reused only if a
+    /// running replica's volume predates that snapshot.</summary>
     private string? LineageOfNewestSnapshot(SnapshotHistory history) =>
         history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
         && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time) ? SnapshotNames.LineageOf(newest) : null;
 
-    /// <summary>The primary, if a role probe identifies one. Otherwise the user's choice, or any ready one.</summary>
+    /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>
     private Candidate RestoreTarget()
     {
         var serviceWithProbe = Running.Select(replica => state.Service(replica.Task.ServiceId)).OfType<Service>()

@@ -22,7 +22,8 @@ public static class Restarts
     public static RestartPolicy? PolicyFor(StateSnapshot state, ServiceTask task) =>
         (state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task)).Template.Restart;
 
-    /// <summary>The desired state to show. A final task keeps its slot and stored state, but will not run.</summary>
+    /// <summary>The desired state to display: Shutdown for a task that missed its goal and will not be restarted. Such
+    /// a task keeps its slot and its stored desired state.</summary>
     public static TaskState DesiredOf(StateSnapshot state, ServiceTask task) =>
         task.Status.State != task.Goal && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
 
@@ -61,7 +62,8 @@ public static class Restarts
     private static int ConsecutiveFailures(ServiceTask ended) =>
         RanStably(ended) ? 1 : (ended.Restart?.Failures ?? 0) + 1;
 
-    /// <summary>Not a failure: no attempt, no backoff. A minimum interval avoids a loop in a host shutdown.</summary>
+    /// <summary>Restarts a task whose end is not a failure, without counting an attempt or backing off. The minimum
+    /// interval prevents a restart loop while a host shuts down.</summary>
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
         var isRepeated = end < (ended.RunningSince ?? end) + MinInterval;

@@ -4,11 +4,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Keeps copies of the secrets and configs (files) that a deployment removes (prunes), for as long as a
-/// rollback to one of the stack's revisions may need them. Pure. Each state is scoped to the namespace.</summary>
+/// <summary>Retains the secrets and configs that a deployment prunes, for as long as a rollback of the stack may need
+/// them. "File" means a secret or a config. Each state argument is scoped to the stack's namespace. Pure.</summary>
 public static class StackRetention
 {
-    /// <summary>The versions of one pruned file must fit into a log entry of 8 MiB.</summary>
+    /// <summary>The retained versions of one file must fit into a Raft log entry of 8 MiB.</summary>
     private const int MaxPrunedBytes = 7 * 1024 * 1024;
 
     /// <summary>Copies the versions that a rollback may need, before a deployment prunes them.</summary>
@@ -43,7 +43,7 @@ public static class StackRetention
     public static PrunedFile? FindRetained(StateSnapshot state, string stack, FileId id) =>
         state.All(StoredKinds.PrunedFiles).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + id.Value);
 
-    /// <summary>The revision's files, except those that its own deployment pruned after recording it.</summary>
+    /// <summary>The files that the revision lists, except those that the same deployment pruned afterwards.</summary>
     public static IEnumerable<RecordedFile> FilesOf(StateSnapshot state, StackRevision revision) =>
         revision.Files.Where(file => FindRetained(state, revision.Stack, file.Id)?.PrunedIn != revision.Number);
 
@@ -62,7 +62,7 @@ public static class StackRetention
         ];
     }
 
-    /// <summary>Deletes a stack's history together with its last object, regardless of the client.</summary>
+    /// <summary>Adds the deletion of a stack's history if the changes delete its last object, for any client.</summary>
     public static ImmutableArray<Change> WithCleanup(StateSnapshot state, ImmutableArray<Change> changes)
     {
         if (state.Scope is null || !changes.Any(change => change.Kind == ChangeKind.Delete))
@@ -74,7 +74,7 @@ public static class StackRetention
         foreach (var stack in stacks)
         {
             var history = new StackRevisions(state, stack);
-            // Not while a client is still deploying (IsOpen), or if these changes retain a file for a rollback.
+            // Keep the history while a client is still deploying, or if these changes retain a file for a rollback.
             if (history.Newest is not { IsOpen: false } || changes.Any(change => change.Value is PrunedFile))
                 continue;
             if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))

@@ -3,10 +3,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Updates volume records from task statuses, in the transaction that stores the statuses: an ended task may be deleted
-/// before a controller sees it. Each record is a "copy", the local volume of that name on one node. Pure.
-/// </summary>
+/// <summary>Updates volume records from task statuses. A record describes one copy: the local volume of that name on
+/// one node. The update is part of the transaction that stores the statuses, because an ended task may be deleted
+/// before a controller sees it. Pure.</summary>
 public static class VolumeProgress
 {
     /// <param name="reported">tasks with their new statuses</param>
@@ -19,10 +18,10 @@ public static class VolumeProgress
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
                 ApplyStatus(state, draft, task, mount, neverCreated);
-        // A backup, restore or move stops the tasks and locks the copy (Hold). A task that resumes breaks the lock.
+        // A backup, restore or move locks a volume and stops its tasks. The lock is broken if one of them resumes.
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
-            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
-                draft.Put(held with { Hold = hold with { IsBroken = true } });
+            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } locked)
+                draft.Put(locked with { Hold = hold with { IsBroken = true } });
         return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now));
     }
 
@@ -44,7 +43,7 @@ public static class VolumeProgress
             CompleteFailover(state, draft, volume, slot);
         if (volume.IsCreated || DumpLoads.IsLoading(volume) || !IsRejectedOrShutDown(task))
             return;
-        // Forget a volume that was never created, or a first task with a wrong image would pin its service here.
+        // Delete the record of a volume that was never created. Otherwise a wrong image would pin the service here.
         neverCreated.Add(task.Id);
         if (VolumeMounts.TasksOn(state, volume).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
             draft.Delete(volume);
@@ -56,13 +55,14 @@ public static class VolumeProgress
     private static bool IsRejectedOrShutDown(ServiceTask task) =>
         task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
-    /// <summary>Moves a slot (replica), such as <c>db.1</c>, once it runs: until then its node may return.</summary>
+    /// <summary>Reassigns a replica, such as <c>db.1</c>, to the volume on its new node. This waits until the replica
+    /// has started there, because the old node may return before that.</summary>
     private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)
     {
         if (draft.OfSlot(target.Name, slot) is { } source)
         {
             var remaining = source.Slots.Remove(slot);
-            // A copy that all tasks share (IsBound) becomes stale unless a slot of an existing service still uses it.
+            // If all tasks shared the old volume, it becomes stale once no replica of an existing service uses it.
             var isReplaced = source.IsBound && !remaining.Any(other => HasService(state.In(source.Namespace), other));
             draft.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
             target = target with { IsPerNode = target.IsPerNode && !isReplaced };

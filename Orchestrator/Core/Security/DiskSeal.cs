@@ -4,12 +4,11 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// Autolock on one host. A disk key encrypts the files that hold keys and credentials, and the key file holds the disk
-/// key, encrypted with the unlock key. Without autolock there is no key file, and bytes pass through unchanged.
-/// Replacing the key file is the one atomic step of enabling, disabling and rotating. The other files are readable in
-/// both forms and are converted afterwards, or at the next start. The key file is: state, disk key, SHA-256 of both.
-/// </summary>
+/// <summary>Implements autolock on one host. A disk key encrypts the files that hold keys and credentials. The key file
+/// holds a state byte, the disk key encrypted with the unlock key, and a SHA-256 hash of both. Without autolock, there
+/// is no key file and nothing is encrypted.</summary>
+/// <remarks>Enabling, disabling and rotating each commit by replacing the key file atomically. The protected files can
+/// be read encrypted or unencrypted, so they are converted afterwards, or at the next start.</remarks>
 /// <param name="files">paths of the protected files, which need not exist</param>
 public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
 {
@@ -62,7 +61,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
         }
     }
 
-    /// <summary>Also encrypts the files that an interrupted enabling left readable.</summary>
+    /// <summary>Unlocks the host, and encrypts the files that an interrupted enabling left unencrypted.</summary>
     /// <returns>false if the key is wrong</returns>
     /// <exception cref="InvalidDataException">the key file is damaged</exception>
     public bool TryUnlock(byte[] unlockKey)

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Streams;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Reads the logs and statistics of tasks for the API.</summary>
 internal sealed class TaskOutput(TaskStreams streams) : ITaskLogs, ITaskStats
 {
     public IAsyncEnumerable<LogLine> ReadAsync(

@@ -3,16 +3,16 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>Kestrel's buffers. With its own 4 KiB blocks, a relayed gigabyte costs 250,000 system calls per hop. Large
-/// blocks are limited in number, because thousands of sessions may each need several for a few bytes.</summary>
+/// <summary>Gives Kestrel large buffers. With its default 4 KiB blocks, relaying 1 GB costs 250,000 system calls per
+/// hop. Their number is limited, because thousands of sessions may each hold several nearly empty blocks.</summary>
 internal sealed class LargeBlockPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
-    /// <summary>Below the size of the large object heap.</summary>
+    /// <summary>Below the threshold of the large object heap.</summary>
     private const int BlockBytes = 64 * 1024;
 
     private const int SmallBlockBytes = 4 * 1024;
 
-    /// <summary>The shared pool retains 32 for each core. More would become garbage after every burst.</summary>
+    /// <summary>The shared array pool retains 32 arrays per core. More would become garbage after each burst.</summary>
     private static readonly int MaxLargeBlocks = Math.Clamp(32 * Environment.ProcessorCount, 64, 256);
 
     private int _largeBlocks;

@@ -45,13 +45,14 @@ internal sealed partial class ProxyReconciler(
     private volatile string _error = "";
     private volatile bool _isShuttingDown;
 
-    /// <summary>Traffic to redirect to the proxy. The same object until nftables changes or a task may start.</summary>
+    /// <summary>The mesh traffic to redirect to the proxy. The instance changes only if the nftables rules must change
+    /// or a waiting task may start.</summary>
     internal MeshRedirect Mesh => _mesh;
 
     /// <inheritdoc cref="NodeNetworking.ProxyError"/>
     internal string Error => _error;
 
-    /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
+    /// <summary>A proxy should run or is still draining, so <see cref="ApplyAsync"/> must be called again.</summary>
     internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
 
     /// <summary>The proxies' process ids; empty unless a service queues requests, as for scale from zero.</summary>
@@ -90,13 +91,13 @@ internal sealed partial class ProxyReconciler(
         {
             _config = RecordSerializer.Deserialize<ProxyConfig>(await File.ReadAllBytesAsync(_configFile, ct));
 
-            // The previous daemon may have exited before it sent the file, so new tasks wait for a configuration.
+            // The proxies may never have received this configuration. Without callers, new tasks wait for the next one.
             if (_launcher.IsWanted)
                 await UpdateMeshAsync(_config with { Callers = [] }, ct);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException)
         {
-            // The rules return with the first configuration.
+            // The first configuration installs the rules again.
         }
     }
 
@@ -144,7 +145,7 @@ internal sealed partial class ProxyReconciler(
         if (Directory.Exists(_directory))
             await ConfigureAsync(ct); // a proxy still drains
         else
-            (_desired, _config) = (null, new ProxyConfig()); // no connection remains for a former mesh port
+            (_desired, _config) = (null, new ProxyConfig()); // no connection is left, so forget the old mesh ports
         return "";
     }
 

@@ -9,7 +9,6 @@ internal static class ProxyWatchdog
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan UnusedInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns when cancelled.</summary>
     internal static async Task RunAsync(string directory, HelperLog log, TimeProvider time, CancellationToken ct)
     {
         var (launcher, logged) = (new ProxyLauncher(directory, time), "");

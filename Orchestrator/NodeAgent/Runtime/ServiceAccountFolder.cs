@@ -29,7 +29,8 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
             yield return $"SWARMNET_HOST={Host}";
     }
 
-    /// <param name="isMounted">for a container, whose user is unknown: only the outer folder guards the token</param>
+    /// <param name="isMounted">true for a container. Its user is unknown, so the token is world-readable and only the
+    /// mode of the outer directory protects it</param>
     /// <exception cref="IOException">the files cannot be written</exception>
     public void Create(string ns, bool isMounted)
     {
@@ -41,7 +42,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
         Replace("namespace", ns, isSecret: false);
     }
 
-    /// <summary>Replaces each changed file atomically: the token last, so its reader finds the matching CA.</summary>
+    /// <summary>Replaces each changed file atomically. The token is last, so it never precedes its CA.</summary>
     /// <exception cref="IOException">the files cannot be written</exception>
     public void Write(string token, TaskTokenSet set)
     {

@@ -61,14 +61,15 @@ public sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncD
         _senders.GetValueOrDefault(member)?.Retry(address);
     }
 
-    /// <summary>An address where discovery saw the member's certificate. The member's announcement wins.</summary>
+    /// <summary>Adds an address at which discovery found the member, unless the link to it is already up. An address
+    /// that the member announces later replaces it.</summary>
     public void Suggest(MemberId member, string address)
     {
         if (!LinkTo(member).IsUp)
             AddAddress(member, address);
     }
 
-    /// <summary>Registers an incoming stream. It replaces the peer's earlier format, as versions can change.</summary>
+    /// <summary>Registers an incoming stream. Its format replaces the old one, as the peer may be upgraded.</summary>
     /// <param name="format">the latest command format that the peer reads</param>
     /// <returns>dispose when the stream ends; the peer's format is then unknown</returns>
     public IDisposable Connect(MemberId member, int format)

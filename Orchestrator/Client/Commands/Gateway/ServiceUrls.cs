@@ -29,7 +29,7 @@ internal static class ServiceUrls
     };
 
     /// <summary>Prints the URLs on standard error, with the reason for each that does not work yet.</summary>
-    /// <param name="service">the name or id of the only spec's service; null if all specs have names</param>
+    /// <param name="service">the service's name or ID if there is one spec; null to use the name in each spec</param>
     public static async Task ReportAsync(
         Invocation run, IEnumerable<ServiceSpecDto> specs, string? service, CancellationToken ct)
     {
@@ -73,7 +73,7 @@ internal static class ServiceUrls
 
     private static bool IsNodeProblem(RouteDto route) => route.Status is RouteDto.NotServed or RouteDto.PartlyServed;
 
-    /// <returns>in the spec's order; only the URLs after an error, because the deployment has succeeded</returns>
+    /// <returns>the routes in the spec's order. An API error yields bare URLs, as the deployment succeeded</returns>
     private static async Task<RouteDto[]> RoutesAsync(
         Invocation run, ServiceSpecDto spec, string service, CancellationToken ct)
     {

@@ -10,18 +10,17 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>
-/// Plans <c>helm install</c> or <c>helm upgrade</c> without a release record: labels hold a digest of the files, so the
-/// same files give the same plan. It is an install until the install hooks have completed, or while the digest is the
-/// installed one. Hooks become jobs, ordered through dependencies, which the managers enforce without a client. Pure.
-/// </summary>
+/// <summary>Plans <c>helm install</c> or <c>helm upgrade</c>. Hooks become jobs with dependencies, so the managers run
+/// them in order without a client. There is no release record. Instead, labels hold a digest of the files, so the same
+/// files give the same plan. A deployment counts as an install until the install hooks have completed, and afterwards
+/// while the digest equals the installed one. Any other deployment is an upgrade. Pure.</summary>
 internal sealed class HelmRelease
 {
-    /// <summary>On the container of a hook, so that a new value runs it again.</summary>
+    /// <summary>The container label that holds a hook's run ID. Changing the ID runs the hook again.</summary>
     private const string RunLabel = "com.swarmnet.manifest.run";
 
     private readonly NamespacePlan _namespace;
-    private readonly Dictionary<string, ServiceDto> _live;
+    private readonly Dictionary<string, ServiceDto> _existing;
     private readonly string _digest = "";
     private readonly string _action = HelmHook.Upgrade;
     private readonly bool _forcesUpgrade;
@@ -32,13 +31,13 @@ internal sealed class HelmRelease
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
     {
         (_namespace, _forcesUpgrade) = (ns, firstAttempt is not null);
-        _live = state.Services.Where(service => StackNames.Of(service) == ns.Stack.Name)
+        _existing = state.Services.Where(service => StackNames.Of(service) == ns.Stack.Name)
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
         Plan = ns.Stack with { IsFromManifests = true };
         if (ns.Hooks.IsEmpty)
             return;
-        var deployed = ServicesInFiles();
-        _isInstalling = _live.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
+        var deployed = DeployedServicesInFiles();
+        _isInstalling = _existing.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
         if (!_isInstalling)
             Plan = WithExistingHookData(state);
         if (!Plan.Services.Any(IsHookJob))
@@ -53,30 +52,30 @@ internal sealed class HelmRelease
 
     public StackPlan Plan { get; }
 
-    /// <summary>The plan repeats the last release, but changes something that the digest does not cover: the value of
-    /// a secret or config, a setting of a Service, or the image behind a tag.</summary>
+    /// <summary>Whether to plan again as an upgrade: the plan repeats the last release, but something that the digest
+    /// omits has changed. That is a secret's or config's value, a Service's settings, or a tag's image.</summary>
     /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
     public bool NeedsUpgrade(StackSteps steps) => _repeatsRelease && !_isInstalling && HasChangesOutsideDigest(steps);
 
     private static bool HasChangesOutsideDigest(StackSteps steps) =>
         steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
         || steps.Names.Any(step => step is { Before: not null, IsChange: true })
-        || steps.Services.Any(HasNewImage) || UsesOldVersions(steps);
+        || steps.Services.Any(HasNewImage) || UsesOutdatedFileVersions(steps);
 
-    /// <summary>A deployment was interrupted between a rotation and the update of its services.</summary>
-    private static bool UsesOldVersions(StackSteps steps)
+    /// <summary>Detects an earlier deployment that rotated a secret or config, but did not update its users.</summary>
+    private static bool UsesOutdatedFileVersions(StackSteps steps)
     {
-        var current = steps.Secrets.Concat(steps.Configs).Select(file => file.Before?.Id).ToHashSet();
+        var currentIds = steps.Secrets.Concat(steps.Configs).Select(file => file.Before?.Id).ToHashSet();
         return steps.Services.SelectMany(step => SpecContainers.Containers(step.Before?.Spec.TaskTemplate))
-            .SelectMany(item => (item.Secrets ?? []).Select(secret => secret.SecretId)
-                .Concat((item.Configs ?? []).Select(config => config.ConfigId)))
-            .Any(id => !current.Contains(id));
+            .SelectMany(container => (container.Secrets ?? []).Select(secret => secret.SecretId)
+                .Concat((container.Configs ?? []).Select(config => config.ConfigId)))
+            .Any(id => !currentIds.Contains(id));
     }
 
     private static bool HasNewImage(ServiceStep step) => step.Before is { } before
         && before.Spec.TaskTemplate.Containers().Zip(step.Wanted.TaskTemplate.Containers()).Any(pair =>
-            pair.First.Image?.Split('@') is [_, var old] && pair.Second.Image?.Split('@') is [_, var next]
-            && old != next);
+            pair.First.Image?.Split('@') is [_, var oldDigest] && pair.Second.Image?.Split('@') is [_, var newDigest]
+            && oldDigest != newDigest);
 
     /// <summary>Excludes the values of secrets, which a reader of the label could otherwise guess.</summary>
     private static string DigestOf(StackPlan plan)
@@ -97,11 +96,11 @@ internal sealed class HelmRelease
     private static ImmutableSortedDictionary<string, string> Sorted(IReadOnlyDictionary<string, string>? labels) =>
         labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
-    /// <summary>Omits services that the files no longer have, which keep the labels of an earlier release.</summary>
-    private List<ServiceDto> ServicesInFiles()
+    /// <summary>The deployed services that the files still define. Others have an earlier release's labels.</summary>
+    private List<ServiceDto> DeployedServicesInFiles()
     {
         var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
-        return _live.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
+        return _existing.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
     }
 
     private bool HasInstallDigest(ServiceDto service) =>
@@ -137,25 +136,26 @@ internal sealed class HelmRelease
             && HookOf(file.Request.Labels) is not null && names.Contains(file.Name);
     }
 
-    /// <summary>Pre-hooks, workloads, post-hooks. Awaited jobs are sent first, so that no old run counts.</summary>
+    /// <summary>Orders the pre-hooks, the workloads and the post-hooks. Each job is sent before the services that
+    /// depend on it, so that its previous run cannot satisfy their dependency.</summary>
     private IEnumerable<PlannedService> ServicesInHookOrder()
     {
-        string[] previous = [];
+        string[] dependencies = [];
         foreach (var hook in HookJobsOf($"pre-{_action}"))
         {
-            yield return WithDependencies(hook, previous);
-            previous = [$"{hook.Spec.Name}:completed"];
+            yield return WithDependencies(hook, dependencies);
+            dependencies = [$"{hook.Spec.Name}:completed"];
         }
         var workloads = Plan.Services.RemoveAll(IsHookJob);
         // A long-running hook, such as a database, serves the hook jobs and so must not wait for them.
         foreach (var workload in workloads)
-            yield return WithDependencies(workload, HookOf(workload.Spec.Labels) is null ? previous : []);
-        var servers = workloads.Where(item => item.Spec.Mode?.ReplicatedJob is null).Select(item => item.Spec.Name!);
-        previous = [.. previous.Concat(servers).Take(Core.Model.StartOrder.MaxServices)];
+            yield return WithDependencies(workload, HookOf(workload.Spec.Labels) is null ? dependencies : []);
+        var nonJobs = workloads.Where(item => item.Spec.Mode?.ReplicatedJob is null).Select(item => item.Spec.Name!);
+        dependencies = [.. dependencies.Concat(nonJobs).Take(Core.Model.StartOrder.MaxServices)];
         foreach (var hook in HookJobsOf($"post-{_action}"))
         {
-            yield return WithDependencies(hook, previous);
-            previous = [$"{hook.Spec.Name}:completed"];
+            yield return WithDependencies(hook, dependencies);
+            dependencies = [$"{hook.Spec.Name}:completed"];
         }
     }
 
@@ -192,16 +192,16 @@ internal sealed class HelmRelease
         };
     }
 
+    /// <summary>A run ID is this prefix, a dot, and the number of the job's iteration.</summary>
     private string RunIdPrefix => _action == HelmHook.Install ? HelmHook.Install : _digest;
 
-    /// <summary>The release (install, or an upgrade's digest), then the job's next iteration.</summary>
     private string RunIdOf(string name) => ReusableRunId(name)
-        ?? $"{RunIdPrefix}.{(_live.GetValueOrDefault(name)?.JobStatus?.JobIteration.Index ?? 0) + 1}";
+        ?? $"{RunIdPrefix}.{(_existing.GetValueOrDefault(name)?.JobStatus?.JobIteration.Index ?? 0) + 1}";
 
     /// <returns>the job's current <see cref="RunLabel"/>; null if the hook needs a new run</returns>
     private string? ReusableRunId(string name)
     {
-        var job = _live.GetValueOrDefault(name);
+        var job = _existing.GetValueOrDefault(name);
         var last = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunLabel) ?? "";
         var isSameRelease = !_forcesUpgrade && last.StartsWith(RunIdPrefix, StringComparison.Ordinal);
         return isSameRelease && OutcomeOf(job) != "failed" ? last : null;

@@ -10,7 +10,6 @@ internal static class TaskFileListCommand
 
     private static readonly string[] ConfigColumns = ["ID", "Name", "CreatedAt", "UpdatedAt"];
 
-    /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
     {
         var noun = kind.Name;

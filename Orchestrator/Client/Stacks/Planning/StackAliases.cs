@@ -42,7 +42,7 @@ internal sealed partial class StackAliases
                 yield return new NameUse(key, network, alias.Text);
     }
 
-    /// <summary>On an external network, a name such as <c>db</c> would capture the traffic of other stacks.</summary>
+    /// <summary>Skips external networks, where an alias such as <c>db</c> would attract other stacks' calls.</summary>
     private static IEnumerable<NameUse> LinkAliases(Section service, ServiceSelection services, string[] external)
     {
         foreach (var link in service.Texts(Links))
@@ -63,10 +63,8 @@ internal sealed partial class StackAliases
         }
     }
 
-    /// <summary>
-    /// Rejects a name that is invalid or ambiguous. In Compose a link is private to one container, so two links may use
-    /// one alias for different services. A network alias would load balance between these.
-    /// </summary>
+    /// <summary>Warns of a name that is invalid or ambiguous, and omits it. In Compose, two links may use one alias for
+    /// different services, since each is private to a container. A network alias would load balance instead.</summary>
     /// <param name="group">all uses of one name on one network</param>
     private static IEnumerable<NameUse> AliasesToAdd(NameUse[] group)
     {
@@ -87,6 +85,6 @@ internal sealed partial class StackAliases
     private static partial Regex ValidName();
 
     /// <summary>A name that should resolve to a service on a network.</summary>
-    /// <param name="Source">the service whose setting (Key) implies the name; null if it resolves anyway</param>
+    /// <param name="Source">the service whose setting <c>Key</c> adds the name; null if it needs no new alias</param>
     private sealed record NameUse(string Service, string Network, string Name, Section? Source = null, string Key = "");
 }

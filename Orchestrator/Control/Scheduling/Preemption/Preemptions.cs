@@ -7,10 +7,9 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 /// <param name="Victims">already marked as evicted</param>
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
-/// <summary>Priority preemption for one scheduling run, as in kube-scheduler. Stopping tasks count as gone, so the same
-/// capacity is not freed twice. A claim reserves freed capacity for one pending task until the run ends.</summary>
-/// <remarks>A candidate is a node, an occupant is a task that holds resources on it, and a queue is a namespace under
-/// fair-share scheduling.</remarks>
+/// <summary>Priority preemption for one scheduling run, as in kube-scheduler. The resources of stopping tasks count as
+/// free, so that no task is evicted needlessly. A claim reserves freed capacity for one pending task until the run
+/// ends. A candidate is a node, and an occupant is a task that holds resources on it.</summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
     /// <summary>Limits the claims per run; the next run continues.</summary>
@@ -29,7 +28,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     public NodeOccupants Occupants => _occupants;
 
-    /// <summary>When the first awaited stopping task becomes overdue. No event signals this.</summary>
+    /// <summary>When the wait for a stopping task first times out. No event signals this timeout.</summary>
     public DateTimeOffset? Deadline { get; private set; }
 
     /// <summary>Finds capacity for a group's unplaceable tasks, and reserves it against later groups.</summary>
@@ -62,7 +61,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             .Where(candidate => NodeFilters.Fixed.PassAll(preemptor.Group, candidate))
             .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>();
 
-    /// <summary>Protects these services' tasks on the node: a task of at least equal priority needs them.</summary>
+    /// <summary>Exempts these services' tasks on the node: a task of equal or higher priority needs them.</summary>
     public void Protect(Candidate candidate, IEnumerable<ServiceId> services)
     {
         foreach (var service in services)
@@ -83,7 +82,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return ExceedsBudget(best.Victims) ? plans.Where(plan => !ExceedsBudget(plan.Victims)).Min() ?? best : best;
     }
 
-    /// <summary>The task's predecessor still holds capacity that may be free soon, so nothing is preempted.</summary>
+    /// <summary>Whether the task that this one replaces still holds resources, which may be free soon.</summary>
     private bool HasLivePredecessor(ServiceTask task) =>
         task.Restart?.Replaces is { } replaced && state.Task(replaced) is { NodeId: { } node } old
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
@@ -91,15 +90,15 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
         _occupants.Of(candidate.Node).Any(occupant => occupant.Task.Eviction?.Preemptor == task.Id);
 
-    /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
+    /// <returns>null unless the group's next task fits once the node's stopping tasks have ended</returns>
     public EvictionPlan? PlanWithoutVictims(GroupNodes group, Candidate candidate)
     {
         var usage = UsageWithoutStopping(candidate, static _ => true);
         return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
     }
 
-    /// <summary>The node's usage without its stopping tasks. With queues, a preemption entitles its task to the
-    /// capacity, so it must not count on capacity that another queue frees for its own restarts and updates.</summary>
+    /// <summary>The node's usage without its stopping tasks. With fair-share queues, the preemptor is entitled to the
+    /// capacity that it claims. So capacity that another namespace frees for restarts and updates stays used.</summary>
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         UsageWithoutStopping(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
@@ -107,9 +106,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) =>
         _occupants.Of(candidate.Node).Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
-            .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
+            .Aggregate(candidate.Usage, (usage, occupant) => occupant.SubtractFrom(usage));
 
-    /// <summary>The victims on one node, if possible within the disruption budgets; null if none make room.</summary>
+    /// <summary>Chooses victims on one node, preferably within the disruption budgets; null if none suffice.</summary>
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
     {
         if (PlanWithoutVictims(preemptor.Group, candidate) is { } free)
@@ -126,9 +125,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
         bool Fits(NodeUsage usage) => FitsWith(usage, preemptor.Group, candidate);
 
-        EvictionPlan? PlanAmong(Occupant[] some) => VictimSearch.Find(some, usageBefore, Fits) is { } victims
+        EvictionPlan? PlanAmong(Occupant[] occupants) => VictimSearch.Find(occupants, usageBefore, Fits) is { } victims
             ? new EvictionPlan(
-                candidate, victims, victims.Aggregate(usageBefore, (left, victim) => victim.SubtractFrom(left)))
+                candidate, victims, victims.Aggregate(usageBefore, (usage, victim) => victim.SubtractFrom(usage)))
             : null;
     }
 
@@ -194,7 +193,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _claimedNodes[preemptor.Group.Request.Service].Add(candidate);
     }
 
-    /// <summary>Queues schedule a group in batches, and each batch must respect the claims of earlier ones.</summary>
+    /// <summary>Fair-share queues schedule a group in batches. Each batch must respect the earlier claims.</summary>
     public void AddClaimsTo(GroupNodes group)
     {
         if (_claimedNodes.TryGetValue(group.Request.Service, out var nodes))

@@ -1,10 +1,10 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Counts a service's tasks per topology domain (branch), except those that are being replaced.</summary>
+/// <summary>Counts a service's tasks per topology domain, such as a zone. Omits tasks being replaced.</summary>
 internal sealed class BranchCounts
 {
     private readonly NodePool _pool;
-    private readonly Dictionary<PlacementBranch, int> _tasks = [];
+    private readonly Dictionary<PlacementBranch, int> _tasksPerDomain = [];
 
     public BranchCounts(GroupNodes group, NodePool pool)
     {
@@ -12,17 +12,17 @@ internal sealed class BranchCounts
         if (group.Request.SpreadKeys.IsEmpty)
             return;
         foreach (var candidate in group.GroupRanked)
-            foreach (var branch in Path(candidate))
-                _tasks[branch] = _tasks.GetValueOrDefault(branch) + group.StayingOn(candidate);
+            foreach (var domain in DomainsOf(candidate))
+                _tasksPerDomain[domain] = _tasksPerDomain.GetValueOrDefault(domain) + group.StayingOn(candidate);
     }
 
-    /// <summary>The counts of the node's branches, outermost first.</summary>
+    /// <summary>The task count of each topology domain that contains the node, outermost first.</summary>
     public ImmutableArray<int> Of(Candidate candidate) =>
-        [.. Path(candidate).Select(branch => _tasks.GetValueOrDefault(branch))];
+        [.. DomainsOf(candidate).Select(domain => _tasksPerDomain.GetValueOrDefault(domain))];
 
-    /// <summary>The first level at which the nodes' branches differ; the number of levels if none does.</summary>
+    /// <summary>The first level at which two nodes are in different domains; the number of levels if none is.</summary>
     public int FirstDifferentLevel(Candidate first, Candidate other) =>
-        Path(first).Zip(Path(other)).TakeWhile(pair => pair.First == pair.Second).Count();
+        DomainsOf(first).Zip(DomainsOf(other)).TakeWhile(pair => pair.First == pair.Second).Count();
 
-    private IEnumerable<PlacementBranch> Path(Candidate candidate) => _pool.BranchesFromRootTo(candidate).Skip(1);
+    private IEnumerable<PlacementBranch> DomainsOf(Candidate candidate) => _pool.BranchesFromRootTo(candidate).Skip(1);
 }

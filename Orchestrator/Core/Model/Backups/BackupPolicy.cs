@@ -4,13 +4,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Where, when and how to back up a volume, each replica's volume (a template) or the cluster.</summary>
+/// <summary>Where, when and how to back up one volume, the volumes of all replicas, or the cluster state.</summary>
 [MessagePackObject]
 public sealed record BackupPolicy : IStoreObject, INamespaced
 {
     public const string SlotTemplate = SlotTemplates.Slot;
 
-    /// <summary>No namespace prefix; may contain <see cref="SlotTemplate"/> once. Empty for the cluster.</summary>
+    /// <summary>The name without its namespace, or empty for the cluster state. A name that contains
+    /// <see cref="SlotTemplate"/>, at most once, is a template that matches each replica's volume.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
@@ -37,13 +38,13 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     /// <summary>Encrypts the cluster state. Not a cluster secret, which a namespace's users could mount.</summary>
     [Key(9)] public string Passphrase { get; init; } = "";
 
-    /// <summary>The stack whose files declare it; empty if none does.</summary>
+    /// <summary>The stack whose files declare this policy; empty if none does.</summary>
     [Key(10)] public string Stack { get; init; } = "";
 
-    /// <summary>It existed before the stack declared it, so a rollback does not remove it.</summary>
+    /// <summary>The policy existed before the stack declared it, so a rollback does not remove it.</summary>
     [Key(11)] public bool IsAdopted { get; init; }
 
-    /// <summary>The checks of repositories whose newest backup belonged to this policy at the time.</summary>
+    /// <summary>A repository's last check is stored here if its newest backup then belonged to this policy.</summary>
     [Key(12)] public ImmutableArray<RepositoryCheck> Checks { get; init; } = [];
 
     public bool IsCluster => Volume.Length == 0;
@@ -80,7 +81,7 @@ public sealed record BackupSettings
     /// <summary>Writes the dump to standard output. In a restore, it reads the dump from standard input.</summary>
     [Key(2)] public ImmutableArray<string> Command { get; init; } = [];
 
-    /// <summary>The host permissions and service accounts that a task may have for the command to run in it.</summary>
+    /// <summary>The command runs only in tasks whose host permissions and service account are listed here.</summary>
     [Key(3)] public ImmutableArray<string> CommandAccess { get; init; } = [];
 
     [Key(4)] public BackupRetention Retention { get; init; } = new();
@@ -90,7 +91,7 @@ public sealed record BackupSettings
     /// <summary>Only one of a database's replicas is dumped. Runs and snapshots have the template's name.</summary>
     [Key(6)] public bool DumpsOneReplica { get; init; }
 
-    /// <summary>Reads a dump from standard input, in a restore that names no command.</summary>
+    /// <summary>The default command of a restore. It reads the dump from standard input.</summary>
     [Key(7)] public ImmutableArray<string> RestoreCommand { get; init; } = [];
 }
 

@@ -11,7 +11,8 @@ public sealed record FormerRoutes
     /// <summary>The service's gateway labels from before the routes were removed from its spec.</summary>
     [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    /// <summary>Other services' new routes (host and path) that we still serve by a shorter path or wildcard.</summary>
+    /// <summary>Other services' pending routes (host and path) that match a wildcard or path prefix of this service,
+    /// which therefore still serves them.</summary>
     [Key(2)] public ImmutableArray<string> Covered { get; init; } = [];
 
     /// <summary>The service was removed from its stack. Its tasks are not updated, and it is pruned later.</summary>

@@ -8,7 +8,8 @@ public sealed record ImageStreamRequest : StreamRequest
 {
     [Key(0)] public ImageOperation Operation { get; init; }
 
-    /// <summary>An image pushed to nodes, not a registry; for <see cref="ImageOperation.Untag"/>, name:tag.</summary>
+    /// <summary>An image that was pushed directly to the nodes, not to a registry. For
+    /// <see cref="ImageOperation.Untag"/>, it has the form <c>name:tag</c>.</summary>
     [Key(1)] public string Image { get; init; } = "";
 
     /// <summary>Digests of the uncompressed layers, lowest first.</summary>
@@ -25,22 +26,20 @@ public sealed record ImageStreamRequest : StreamRequest
     /// <inheritdoc cref="PushedImage.Signature"/>
     [Key(6)] public string Signature { get; init; } = "";
 
-    /// <summary>If set, <see cref="Image"/> is a registry image copied between nodes, and this tags the copy.</summary>
+    /// <summary>Set if <see cref="Image"/> is a registry image that nodes copy to each other: its local tag.</summary>
     [Key(7)] public string PeerTag { get; init; } = "";
 }
 
 public enum ImageOperation
 {
-    /// <summary>Counts the lowest <see cref="ImageStreamRequest.Layers"/> that a transfer may omit.</summary>
+    /// <summary>Counts the base layers that the node already has, so that a transfer can omit them.</summary>
     Probe = 0,
 
     /// <summary>The manager sends the image's data.</summary>
     Import = 1,
 
-    /// <summary>
-    /// The agent replies with the image's layers, the manager forwards the receiver's reply to a probe, and the agent
-    /// sends the image's data.
-    /// </summary>
+    /// <summary>The agent first lists the image's layers. The manager probes the receiving node for these layers and
+    /// forwards its reply. The agent then sends the image without the layers that the receiver has.</summary>
     Export = 2,
 
     /// <summary>Rejects the tasks that wait for the image, with <see cref="ImageStreamRequest.Reason"/>.</summary>
@@ -73,7 +72,7 @@ public sealed record ImageReply
     [Key(4)] public ImmutableArray<string> Removed { get; init; } = [];
 }
 
-/// <summary>The images of all kept revisions, as their specs name them.</summary>
+/// <summary>The image references in the specs of all retained service revisions.</summary>
 [MessagePackObject]
 public sealed record NeededImages
 {

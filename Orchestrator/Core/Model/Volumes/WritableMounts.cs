@@ -8,7 +8,6 @@ public static class WritableMounts
         .Where(mount => mount is { Type: MountType.Volume or MountType.Bind, ReadOnly: false, Source.Length: > 0 }
             && !mount.IsScratch());
 
-    /// <summary>The writable mounts of all containers of the task.</summary>
     public static IEnumerable<Mount> Of(TaskTemplate template) =>
         template.Pod is null ? Of(template.Container) : template.AllContainers().SelectMany(Of);
 

@@ -12,7 +12,6 @@ internal static class QueryArguments
 
     public static string Argument(this HttpContext http, string name) => http.Request.Query[name].ToString();
 
-    /// <returns>null if absent</returns>
     public static DateTimeOffset? Timestamp(this HttpContext http, string name)
     {
         var text = http.Argument(name);
@@ -27,7 +26,6 @@ internal static class QueryArguments
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
             : null;
 
-    /// <summary>Parses an event cursor; null if absent.</summary>
     public static EventCursor? Cursor(this HttpContext http, string name)
     {
         var text = http.Argument(name);
@@ -36,7 +34,6 @@ internal static class QueryArguments
                 $"{name}: '{text}' is not a valid event cursor: expected a value such as 48123-0");
     }
 
-    /// <returns>null if absent</returns>
     public static ulong? Number(this HttpContext http, string name, string kind)
     {
         var text = http.Argument(name);

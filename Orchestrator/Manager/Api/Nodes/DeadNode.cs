@@ -7,7 +7,8 @@ namespace Orchestrator.Manager.Api.Nodes;
 /// <summary>The target of <c>node replace</c>. The node may have been removed already.</summary>
 internal sealed record DeadNode(NodeId Id, string Hostname)
 {
-    /// <summary>A new host may reuse the name, so a down node wins, then a removed one that left volumes.</summary>
+    /// <summary>A new host may have reused the name. So this prefers a node that is down, and then a removed node that
+    /// still has volume records.</summary>
     /// <param name="state">covers all namespaces</param>
     public static DeadNode Find(StateSnapshot state, string text)
     {
@@ -30,7 +31,7 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
         bool Matches(string id, string host) => id == text || host.Equals(text, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <exception cref="ApiException">the host may have newer data than the backups, and still write</exception>
+    /// <exception cref="ApiException">the node is not down, so it may be writing data that the backups lack</exception>
     public static void RequireDown(Node node)
     {
         var host = node.Description.Hostname;
@@ -41,7 +42,7 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
             throw ApiException.Conflict($"node {host} is not down yet: try again when swarmnet node ls shows Down");
     }
 
-    /// <summary>Also pings the host now: the leader's stored result treats an unsent ping like a response.</summary>
+    /// <summary>Also pings the host, because the stored status reports it as reachable if no ping was sent.</summary>
     /// <inheritdoc cref="RequireDown"/>
     public async Task RequireDeadAsync(ManagerContext manager, CancellationToken ct)
     {

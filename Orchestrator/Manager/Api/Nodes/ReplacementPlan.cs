@@ -5,10 +5,9 @@ using Orchestrator.Manager.Api.Backups;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>
-/// The dry run of <c>node replace</c>: finds a node on which each of a dead node's volumes can be restored. Volumes
-/// that share a task form a group, which is restored to one node or skipped. A row's Reason says why it is skipped.
-/// </summary>
+/// <summary>The dry run of <c>node replace</c>: finds a node on which each of a dead node's volumes can be restored.
+/// Volumes that share a task form a group, which is restored to one node or skipped. The result has one row per volume,
+/// whose <c>Reason</c> is set if the volume is skipped.</summary>
 internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot state, DeadNode dead)
 {
     /// <summary>Several nodes are tried, because one may lack restic, or access to the repository.</summary>
@@ -70,7 +69,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var rows = group.ConvertAll(volume => RowOf(volume, group));
         List<string> warnings = [];
-        // The filter is lazy: one restore also covers the volumes saved with it, which FillRow marks as Included.
+        // One restore also covers the volumes saved with it. FillRow marks them, and this lazy filter then skips them.
         foreach (var row in rows.Where(row => !row.Included))
             try
             {

@@ -4,15 +4,14 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>
-/// Moves the published ports of a Kubernetes Service (a <see cref="ServiceNameRecord"/>) in the transaction that points
-/// it at another workload, so that they are never closed and keep their numbers. Only the allocated ports move: the
-/// deployment then updates the specs of both workloads, in any order. Pure.
-/// </summary>
+/// <summary>Moves a Kubernetes Service's published ports when the Service switches to another workload. The ports move
+/// in the same transaction as the switch, so they are never closed and keep their numbers. Only the port allocations
+/// change here. The deployment updates the specs of both workloads afterwards, in any order. Pure.</summary>
+/// <remarks>A <see cref="ServiceNameRecord"/> is a Kubernetes Service, and a <c>Service</c> is a workload.</remarks>
 internal static class PortHandover
 {
     /// <summary>Requests a published port whose number the managers assign, like an automatic nodePort.</summary>
-    private const uint AnyNumber = 0;
+    private const uint AutomaticNodePort = 0;
 
     /// <param name="state">restricted to the Service's namespace</param>
     public static ImmutableArray<Change> Of(
@@ -22,7 +21,7 @@ internal static class PortHandover
             || stored.Spec.Services[0] == next.Services[0])
             return [];
         var (kept, gained) = (source.IngressPorts, ImmutableArray<PortConfig>.Empty);
-        // A published port is named after the one pod (slot) that it targets, or else after its Service.
+        // A port that targets a single pod is named after that pod's slot. Any other is named after its Service.
         var portName = SlotTargets.PortNameOf(next.Services[0]) ?? next.Name;
         foreach (var port in next.Ports)
         {
@@ -41,13 +40,13 @@ internal static class PortHandover
     private static Change WithPorts(Service workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>
         Change.Update(workload with { Meta = workload.Meta.Touched(now), IngressPorts = ports });
 
-    /// <summary>The ports that the Service requests by number, then the one for its automatic nodePort.</summary>
+    /// <summary>The source's ports that the Service requests, by explicit number or as an automatic nodePort.</summary>
     private static ImmutableArray<PortConfig> PortsToMove(
         StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, Service source, MappedPort port)
     {
         var numbered = source.IngressPorts.RemoveAll(
             config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
-        var automatic = Publishes(next, AnyNumber, port) ? AssignedPort(state, stored, source, port) : null;
+        var automatic = Publishes(next, AutomaticNodePort, port) ? AutomaticPort(state, stored, source, port) : null;
         return automatic is null ? numbered : numbered.Add(automatic);
     }
 
@@ -59,30 +58,30 @@ internal static class PortHandover
             ? service
             : null;
 
-    /// <summary>Whether the Service asks to publish its port under that number, as with a nodePort.</summary>
-    private static bool Publishes(ServiceNameSpec name, uint published, MappedPort port) =>
-        name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
-            .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
+    /// <summary>Whether the Service requests <paramref name="nodePort"/> as the published number of its port.</summary>
+    private static bool Publishes(ServiceNameSpec spec, uint nodePort, MappedPort port) =>
+        spec.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
+            .Contains(RolloutLabels.PortEntry(nodePort, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
-    /// <summary>Finds a port whose number the managers assigned, so that it is not in the workload's spec.</summary>
-    /// <returns>the port named after this Service, or else an unnamed or per-pod one that no other needs</returns>
-    private static PortConfig? AssignedPort(
-        StateSnapshot state, ServiceNameRecord name, Service workload, MappedPort port)
+    /// <summary>Finds the automatic nodePort of a Service's port. Its number is not in the workload's spec.</summary>
+    private static PortConfig? AutomaticPort(
+        StateSnapshot state, ServiceNameRecord stored, Service workload, MappedPort port)
     {
-        var target = name.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
+        var target = stored.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
             ?.TargetPort;
         var assigned = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
             .Where(config => config.Protocol == port.Protocol && config.Target == target).ToList();
-        if (assigned.Find(config => config.Name == name.Spec.Name) is { } named)
+        if (assigned.Find(config => config.Name == stored.Spec.Name) is { } named)
             return named;
+        // A port that is unnamed or named after a pod may be shared. It moves only if no other Service needs it.
         var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
-            other.Id != name.Id && other.Spec.Services.SequenceEqual(name.Spec.Services) && NeedsPort(other.Spec));
-        var portName = SlotTargets.PortNameOf(name.Spec.Services[0]) ?? "";
+            other.Id != stored.Id && other.Spec.Services.SequenceEqual(stored.Spec.Services) && NeedsPort(other.Spec));
+        var portName = SlotTargets.PortNameOf(stored.Spec.Services[0]) ?? "";
         return isShared ? null : assigned.Find(config => config.Name == portName);
 
-        // The Service requests an assigned port for the same target, and has none under its own name.
+        // The other Service requests an automatic nodePort for the same target, and no port is named after it.
         bool NeedsPort(ServiceNameSpec spec) => !assigned.Exists(config => config.Name == spec.Name)
             && spec.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target
-                && Publishes(spec, AnyNumber, mapped));
+                && Publishes(spec, AutomaticNodePort, mapped));
     }
 }

@@ -5,7 +5,8 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;
 
-/// <summary>Refreshes forecasts on the leader, so that history reads delay no decision. Sleeps if unused.</summary>
+/// <summary>Refreshes load forecasts in the background on the leader, so that reading the usage history never delays a
+/// scaling decision. Sleeps while no service uses a forecast.</summary>
 internal sealed class ForecastLoop(StateStore store, IUsageHistory history, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
@@ -13,7 +14,8 @@ internal sealed class ForecastLoop(StateStore store, IUsageHistory history, Time
     private readonly ForecastCache _cache = new(history);
     private readonly Signal _cacheMiss = new(time);
 
-    /// <summary>The forecast minimum of replicas. Thread-safe. A service's first call starts its forecasts.</summary>
+    /// <summary>The minimum number of replicas for the forecast load. The first call for a service returns 0 and starts
+    /// its forecasts. Thread-safe.</summary>
     public int Floor(ReconcileContext context, Service service)
     {
         var floor = _cache.FloorAt(context.Now, context.State, service);

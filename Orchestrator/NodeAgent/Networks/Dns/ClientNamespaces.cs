@@ -4,17 +4,15 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// The network namespaces from which clients' DNS queries are forwarded. An entry is a symbolic link
-/// <c>OWNER@ADDRESS@HASH</c> to a namespace's path or inode, and HASH is that target's hash. The links are in a tmpfs,
-/// so they outlive the daemon and the DNS helper process.
-/// </summary>
+/// <summary>Maps the address of each DNS client to the network namespace from which its queries are forwarded. Each
+/// entry is a symbolic link named <c>OWNER@ADDRESS@HASH</c>. Its target is the namespace's path or inode, and HASH is
+/// the hash of that target. The links are in a tmpfs, so they outlive the daemon and the DNS helper process.</summary>
 internal sealed class ClientNamespaces(string namesFile)
 {
     private readonly string _directory = namesFile + ".namespaces";
 
-    /// <summary>By address of a process task: the path under which its namespace was last found.</summary>
-    private readonly ConcurrentDictionary<IPAddress, string> _located = new();
+    /// <summary>Caches the <c>/proc</c> path of each process task's namespace, by the task's address.</summary>
+    private readonly ConcurrentDictionary<IPAddress, string> _cachedPaths = new();
 
     /// <param name="owner">id of the engine's endpoint, or of a process task</param>
     /// <param name="path">the path of the namespace, which need not exist yet</param>
@@ -36,10 +34,10 @@ internal sealed class ClientNamespaces(string namesFile)
         var found = Read(Entries($"*@{address}@*"));
         if (found is null || Path.IsPathRooted(found.Path))
             return found;
-        if (!_located.TryGetValue(address, out var path) || InodeOf(path) != found.Path)
+        if (!_cachedPaths.TryGetValue(address, out var path) || InodeOf(path) != found.Path)
             path = Directory.EnumerateDirectories("/proc").Select(process => $"{process}/ns/net")
                 .FirstOrDefault(candidate => InodeOf(candidate) == found.Path);
-        return path is null ? null : found with { Path = _located[address] = path };
+        return path is null ? null : found with { Path = _cachedPaths[address] = path };
     }
 
     /// <returns>null when the owner had no entry</returns>
@@ -73,10 +71,10 @@ internal sealed class ClientNamespaces(string namesFile)
 }
 
 /// <param name="Address">the address of the entry that was looked up</param>
-/// <param name="Addresses">the addresses of all its entries: an attached container has one per network</param>
+/// <param name="Addresses">all addresses of the namespace: an attached container has one per network</param>
 internal sealed record ClientNamespace(string Path, IPAddress Address, ImmutableArray<IPAddress> Addresses)
 {
-    /// <summary>Whether it also has routes through an interface of another driver, such as a bridge.</summary>
+    /// <summary>Whether the namespace also has routes through another driver's interface, such as a bridge.</summary>
     /// <exception cref="NetworkException">the namespace is gone</exception>
     internal bool HasEngineNetwork()
     {

@@ -8,10 +8,10 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 internal sealed class ContainerResolvers(
     NetworkPrograms programs, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
 {
-    /// <summary>For standalone containers. Well below the time that an engine takes to start their process.</summary>
+    /// <summary>Much shorter than the time that the engine takes to start a standalone container's process.</summary>
     private static readonly TimeSpan StandalonePoll = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>Until the rules are in place, the engine forwards a task's queries to its gateway.</summary>
+    /// <summary>Tasks can wait longer: the engine forwards their queries to their gateway in the meantime.</summary>
     private static readonly TimeSpan TaskPoll = TimeSpan.FromMilliseconds(50);
 
     private static readonly TimeSpan NamespaceTimeout = TimeSpan.FromMinutes(2);

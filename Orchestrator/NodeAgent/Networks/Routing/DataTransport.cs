@@ -3,11 +3,9 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Chooses the transport between two nodes: encrypted if both have a key. Firewalls must allow the cluster's data port
-/// in either case. A node with a key has WireGuard on that port and VXLAN on the next one, which only nodes without a
-/// key reach unencrypted.
-/// </summary>
+/// <summary>Chooses the transport between two nodes: VXLAN over WireGuard if both have a key, otherwise plain VXLAN.
+/// Firewalls must allow the cluster's data port in either case. A node with a key runs WireGuard on that port, and
+/// VXLAN on the next port. Only nodes without a key send unencrypted traffic to that VXLAN port.</summary>
 internal static class DataTransport
 {
     /// <summary>WireGuard's overhead in bytes, with IPv6 outer addresses.</summary>
@@ -27,8 +25,7 @@ internal static class DataTransport
         return new DataEndpoint(target, view.DataPort + 1);
     }
 
-    /// <summary>For <c>wg syncconf</c>.</summary>
-    /// <param name="privateKey">a secret</param>
+    /// <summary>The input of <c>wg syncconf</c>. It contains the private key, which is a secret.</summary>
     internal static string Configuration(NetworkView view, string privateKey)
     {
         var text = new StringBuilder($"[Interface]\nPrivateKey = {privateKey}\nListenPort = {view.DataPort}\n");

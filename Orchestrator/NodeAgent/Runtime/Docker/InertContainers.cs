@@ -9,7 +9,6 @@ internal sealed class InertContainers(EngineClient client)
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(50);
 
     /// <param name="purpose">the value of <see cref="LabelNames.Inert"/></param>
-    /// <returns>the container's id</returns>
     /// <exception cref="RuntimeException">with the status NotFound if the engine lacks the image</exception>
     public async Task<string> CreateAsync(string name, string image, string purpose, CancellationToken ct)
     {

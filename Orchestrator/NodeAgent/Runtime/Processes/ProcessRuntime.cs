@@ -190,8 +190,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
     {
         var plan = _observer.Require(containerId);
-        var run = RunRecord.Load(_observer.At(containerId).RunFile);
-        return Task.FromResult(TaskUsage.Read(plan, run));
+        return Task.FromResult(TaskUsage.Read(plan, RunRecord.Load(_observer.At(containerId).RunFile)));
     }
 
     /// <summary>This runtime has no network objects, only per-task namespaces.</summary>

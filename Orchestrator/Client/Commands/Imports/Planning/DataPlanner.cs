@@ -4,9 +4,9 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="NodeId">the id of the swarmnet node</param>
 internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
-/// <summary>Plans an import from Docker Swarm (old) to swarmnet (new) so that each replica (slot) stays with its data.
-/// It finds each slot's node from the tasks, chooses among same-named volumes on several nodes (copies), and checks
-/// each service. Here, a "node" is a Swarm node ID, and a "host" is its host name in swarmnet.</summary>
+/// <summary>Plans an import from Docker Swarm (<c>Old</c>) to swarmnet (<c>New</c>) so that each replica stays on the
+/// node that has its data. A local volume can exist under one name on several nodes, and the planner chooses among
+/// these copies. Variables named "node" hold a Swarm node ID, and those named "host" a swarmnet host name.</summary>
 internal sealed class DataPlanner
 {
     private readonly ImportState _state;
@@ -48,7 +48,8 @@ internal sealed class DataPlanner
         && TaskStorage.Of(service, New).Any(storage => storage.Kind == StorageKind.HostPath
             || (storage is { Kind: StorageKind.Local, IsPerSlot: false } && HostsOf(service).Count > 1));
 
-    /// <summary>Each slot's node, or "". Running tasks win, then the import's saved record, then ended tasks.</summary>
+    /// <summary>The node of each slot, or "" if unknown. A running task's node takes precedence over the cutover record
+    /// that an earlier import saved. Ended tasks only fill the remaining slots.</summary>
     private string[] NodesFromTasks(OldService service)
     {
         var storages = TaskStorage.Of(service, New).Where(storage => storage.IsOnHost).ToList();
@@ -56,11 +57,11 @@ internal sealed class DataPlanner
             return [];
         var slotNodes = service.Slots
             .Select(slot => service.Record?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
-        // Once the import has begun to stop the service, only the record counts, unless the import is being undone.
+        // During and after a cutover, only the record counts, unless the cutover is being rolled back.
         if (service.Record is { Phase: not CutoverPhase.Returning })
             return slotNodes;
         AssignRunningTasks(service, slotNodes, hasDataPerSlot: storages.Exists(storage => storage.IsPerSlot));
-        if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath)) // volumes are searched for instead
+        if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath)) // FindCopies locates volumes instead
             AssignEndedTasks(service, slotNodes);
         return slotNodes;
     }
@@ -86,11 +87,11 @@ internal sealed class DataPlanner
                 slotNodes[task.Slot - 1] = task.NodeId ?? "";
     }
 
-    /// <summary>One copy is bound to its node. Several copies, or those of a global service, stay per node.</summary>
-    private void PlanVolume(string name, List<VolumeUse> all)
+    /// <summary>Binds the volume to a node if only one copy is used. Otherwise each node keeps its own copy.</summary>
+    private void PlanVolume(string name, List<VolumeUse> allUses)
     {
         var subject = $"volume {name}";
-        var uses = all.FindAll(use => !use.Service.HasLeftSwarm);
+        var uses = allUses.FindAll(use => !use.Service.HasLeftSwarm);
         if (uses.Count == 0)
             return;
         var replicated = uses.FindAll(use => !use.Service.IsGlobal);
@@ -109,7 +110,8 @@ internal sealed class DataPlanner
         WarnOfOtherWriters(name);
     }
 
-    /// <returns>the Swarm nodes whose copies are used: by <c>--volume</c>, else by tasks, else by a search</returns>
+    /// <summary>Chooses the Swarm nodes whose copies are used. <c>--volume</c> takes precedence over the nodes of the
+    /// tasks. Without either, all nodes are searched for the volume.</summary>
     private List<string> ChooseNodes(string name, List<VolumeUse> uses)
     {
         var nodes = uses.Select(NodeOf).Where(node => node.Length > 0).Distinct().ToList();
@@ -134,7 +136,7 @@ internal sealed class DataPlanner
         return nodes;
     }
 
-    /// <summary>Such a replica may share the only copy in use, unless another copy could be its own.</summary>
+    /// <summary>Blocks the import if a replica without a task may have its own data in an unused copy.</summary>
     private void CheckReplicaWithoutTask(string name, VolumeUse idle, string used)
     {
         var subject = $"volume {name}";
@@ -144,7 +146,7 @@ internal sealed class DataPlanner
                 + $"{name}={Old.NodeName(used)}");
     }
 
-    /// <summary>Skips Swarm's existing services other than jobs, because <see cref="UnitLinks"/> covers them.</summary>
+    /// <summary>Skips the containers of Swarm services other than jobs: <see cref="UnitLinks"/> checks those.</summary>
     private void WarnOfOtherWriters(string name)
     {
         var writers = New.Engines.Containers.Where(container => !container.IsSwarmnet
@@ -155,7 +157,7 @@ internal sealed class DataPlanner
                 $"container {writer.Name} on {writer.Host} also writes to it, and is not stopped"));
     }
 
-    /// <summary>Searches the engines: without a running task, the history does not show the current copy.</summary>
+    /// <summary>Searches the nodes for an unused volume, because ended tasks do not show which copy is valid.</summary>
     private List<string> FindCopies(string name)
     {
         var copies = New.HostsWith(name).Select(_state.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
@@ -190,7 +192,8 @@ internal sealed class DataPlanner
         Bindings.Add(new(name, target.Id, host));
     }
 
-    /// <summary>Only tasks (<c>SERVICE.SLOT</c>) of imported services may use it, and only on that node.</summary>
+    /// <summary>Blocks the import if the volume is busy, or is used on another node or by a service that was not
+    /// imported. <c>UsedBy</c> holds task names of the form <c>SERVICE.SLOT</c>.</summary>
     private void CheckUnusedInSwarmnet(string name, string newNodeId)
     {
         var imported = Old.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
@@ -202,7 +205,7 @@ internal sealed class DataPlanner
                     $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
     }
 
-    /// <summary>A task uses its node's existing copy only if swarmnet has no conflicting record of it.</summary>
+    /// <summary>Blocks the import if a volume record in swarmnet could keep tasks from their node's copy.</summary>
     private void CheckPerNodeCopies(string name, List<string> nodes)
     {
         var hosts = nodes.Select(_state.HostOf).ToList();
@@ -214,7 +217,8 @@ internal sealed class DataPlanner
 
         bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || !FitsHosts(copy);
 
-        // A per-node record matters only if it holds a slot's data. Any other record must be on the only host.
+        // A per-node record that has slots must be on one of the hosts. A record that is not per node pins all tasks to
+        // its node, which must therefore be the only host.
         bool FitsHosts(VolumeCopyDto copy) => copy.PerNode
             ? copy.Slots.Count == 0 || hosts.Contains(copy.Node)
             : nodes.Count == 1 && hosts.Contains(copy.Node);

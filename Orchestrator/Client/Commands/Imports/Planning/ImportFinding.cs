@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>A note, warning or blocker about something that cannot be imported unchanged.</summary>
 /// <param name="Subject">as in <c>service web</c></param>
 internal sealed record ImportFinding(string Subject, string Text)
 {

@@ -109,7 +109,6 @@ internal static class SpecValidator
                 + "be patterns, as in node.labels.zone==eu-*");
     }
 
-    /// <summary>Validates the constraints and affinities in labels and environment entries.</summary>
     public static void ValidateExpressions(ServiceSpec spec) => Affinities(spec, []);
 
     private static void Affinities(ServiceSpec spec, HashSet<string> stored)
