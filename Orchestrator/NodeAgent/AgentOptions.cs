@@ -2,7 +2,6 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>The agent's configuration, set by the daemon.</summary>
 public sealed record AgentOptions
 {
     /// <summary>The agent's own directory. It must exist, and be readable by its owner only.</summary>
@@ -62,7 +61,6 @@ public sealed record AgentOptions
     /// <summary>The interval of the full resync, which covers lost events.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How often the runtime's description is refreshed.</summary>
     public TimeSpan DescribeInterval { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>Called once when the managers report this node's removal. The agent does not reconnect.</summary>

@@ -2,7 +2,6 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Settings of one member of the managers' group.</summary>
 public sealed record RaftNodeOptions
 {
     public const int DefaultMaxProposalBytes = 8 * 1024 * 1024;

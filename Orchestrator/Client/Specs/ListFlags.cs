@@ -5,7 +5,6 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Every setting with several values.</summary>
 internal static class ListFlags
 {
     /// <param name="resolveEnvironment">completes a bare variable name</param>

@@ -45,7 +45,6 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return Read(await response, type);
     }
 
-    /// <returns>the body, and the value of one header if the response has it</returns>
     public async Task<(JsonNode Json, string? Header)> GetWithHeaderAsync(
         string path, string header, CancellationToken ct)
     {

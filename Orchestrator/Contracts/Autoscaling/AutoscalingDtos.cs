@@ -8,7 +8,6 @@ public sealed record AutoscalingDto
 
     public int Replicas { get; set; }
 
-    /// <summary>The current value and desired replica count of each metric.</summary>
     public IReadOnlyList<AutoscalingMetricDto> Metrics { get; set; } = [];
 
     /// <summary>Null without <c>predict=true</c>.</summary>

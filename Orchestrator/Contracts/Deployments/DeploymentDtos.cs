@@ -90,7 +90,6 @@ public sealed record DeploymentPlanDto
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 
-/// <summary>The progress of the deployment of a stack's revision.</summary>
 public sealed record DeploymentStatusDto
 {
     public const string Running = "running";
@@ -123,7 +122,6 @@ public sealed record DeployedImageDto
 
     public IReadOnlyList<PlatformDto>? Platforms { get; set; }
 
-    /// <summary>The image was built by a deployment.</summary>
     public bool Built { get; set; }
 
     /// <summary>The number of the last successful revision; absent if the service has the image now.</summary>

@@ -37,7 +37,8 @@ public sealed class QueueShares
     /// <summary>The total weight of the active queues: those whose tasks hold or wait for resources.</summary>
     public int ActiveWeight { get; }
 
-    /// <summary>The <see cref="QueueShare.Level"/> (cluster share per unit of weight) of a fair division.</summary>
+    /// <summary>The <see cref="QueueShare.Level"/> of each active queue if all get their fair share. A level is a
+    /// queue's fraction of the cluster divided by its weight.</summary>
     public double FairLevel => 1.0 / Math.Max(1, ActiveWeight);
 
     public static bool AreEnabled(StateSnapshot state) =>
@@ -72,7 +73,7 @@ public sealed class QueueShares
         return queue;
     }
 
-    /// <summary>Leaves out tasks on down or drained nodes, or a lost node would cost a queue its share.</summary>
+    /// <summary>Excludes tasks on down or drained nodes, which would otherwise use up their queue's share.</summary>
     private void LoadAllocations(StateSnapshot state)
     {
         var counted = new ReservationTable(state.Reservations);
@@ -87,10 +88,9 @@ public sealed class QueueShares
         }
     }
 
-    /// <summary>
-    /// Explicit guarantees are granted first. Other resources are implied: with 50% of the CPUs and 25% of the GPUs, a
-    /// queue is due the smaller share (25%) of memory, out of what is left. Excess guarantees shrink in proportion.
-    /// </summary>
+    /// <summary>Grants the explicit guarantees, and then the implied ones from the remaining capacity. A queue's
+    /// smallest explicit share applies to the resources that it does not list: 50% of the CPUs and 25% of the GPUs
+    /// imply 25% of the memory. Guarantees that exceed the capacity are scaled down proportionally.</summary>
     private void LoadGuarantees()
     {
         QueueShare[] guaranteed = [.. All.Where(queue => !queue.Settings.Guarantees.IsEmpty)];

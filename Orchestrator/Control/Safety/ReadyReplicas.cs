@@ -51,12 +51,13 @@ internal sealed class ReadyReplicas
             _ready.Remove(task.SlotKey);
     }
 
-    /// <summary>A global task that an update or constraint evicts counts as unavailable until it has ended.</summary>
+    /// <summary>A global task evicted by an update or a constraint counts as unavailable until it has ended.</summary>
     private static bool IsEvictedGlobalTask(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);
 
-    /// <summary>A global service needs no task on a drained node, but a replica with data there is missing.</summary>
+    /// <summary>A global service normally needs no task on a drained node. If the task's data is pinned to that node,
+    /// its replica counts as unavailable.</summary>
     private static bool IsDrainedWithData(StateSnapshot state, ServiceTask task) => task.PinnedNode is { } node
         && state.Node(node) is { Spec.Availability: Availability.Drain }
         && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinnedByData(state, task);

@@ -6,23 +6,24 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// The state machine of a <see cref="Deployment"/>: one deploy or rollback of a stack, stored in a revision as in Helm.
-/// It is Running until its services are ready, then Pruning (deleting dropped objects), then Succeeded. It may instead
-/// end as Failed, or as Superseded by a newer one. An external revision records changes by other commands, such as
-/// <c>service update</c>. A revision is open while a client is still sending its changes, and then closed. Pure.
+/// The state machine of a <see cref="Deployment"/>, which is one deploy or rollback of a stack. Pure.
+/// A deployment is Running until its services are ready, then Pruning while it deletes the objects that the stack no
+/// longer defines, and then Succeeded. It may instead end as Failed, or as Superseded by a newer one.
+/// As in Helm, each deployment is stored in a revision. A revision is open while a client is still sending its changes.
+/// An external revision records drift: changes by other commands, such as <c>service update</c>.
 /// </summary>
 /// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 public static class DeploymentLifecycle
 {
-    /// <summary>For conditions whose change triggers no decision, such as the end of a restore.</summary>
-    private static readonly TimeSpan Poll = TimeSpan.FromSeconds(5);
+    /// <summary>Polling detects changes that trigger no reconciliation, such as the end of a restore.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether an active deployment waits for the service to become ready.</summary>
     public static bool IsAwaited(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } stack
         && new StackRevisions(state.In(service.Namespace), stack).Active
             .Any(revision => revision.Deployment!.Services.Contains(service.Spec.Name));
 
-    /// <summary>The next step of the stack's oldest deployment that can take one.</summary>
+    /// <summary>Advances the stack's oldest active deployment that can make progress.</summary>
     public static Decision Advance(ReconcileContext context, string stack)
     {
         var history = new StackRevisions(context.State, stack);
@@ -32,13 +33,13 @@ public static class DeploymentLifecycle
             var decision = NextStep(context, history, revision);
             if (!decision.Changes.IsEmpty)
                 return decision;
-            DateTimeOffset? pollAt = revision.IsExternal ? null : context.Now + Poll;
+            DateTimeOffset? pollAt = revision.IsExternal ? null : context.Now + PollInterval;
             wakeAt = new[] { wakeAt, decision.WakeAt, pollAt }.Min();
         }
         return new([], wakeAt);
     }
 
-    /// <summary>Adds a revision if other commands have changed the stack. Deletes a removed stack's history.</summary>
+    /// <summary>Records drift in an external revision, or deletes the history of a removed stack.</summary>
     public static ImmutableArray<Change> RecordChanges(ReconcileContext context, string stack)
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
@@ -49,7 +50,7 @@ public static class DeploymentLifecycle
             return objects.All.Any() ? [] : [.. StackRetention.Delete(state, stack, history.All)];
         if (!history.HasExternalChanges)
             return [];
-        // A stack that is being removed must not get a new history.
+        // The precondition fails if the stack is being removed, which must not get a new history.
         return [Change.Require(anyService), .. history.Store(WithExternalRevision(context, history))];
     }
 
@@ -64,7 +65,7 @@ public static class DeploymentLifecycle
         return [.. history.Store(next)];
     }
 
-    /// <summary>A preview of the state after <see cref="SyncHistory"/>, since the leader records with a lag.</summary>
+    /// <summary>Simulates <see cref="SyncHistory"/>, because the history that the leader stores can lag.</summary>
     public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
@@ -82,10 +83,10 @@ public static class DeploymentLifecycle
         var deployment = request.Deployment!;
         var started = history.Record(request with { Number = StackRevisions.NumberAfter(history.All) });
         var next = history.All.ToList();
-        if (history.Newest is { } newest && IsRepeat(newest, started, state))
+        if (history.Newest is { } newest && IsRedeployment(newest, started, state))
         {
             next.RemoveAt(next.Count - 1); // the merged revision replaces the newest
-            started = MergeRepeat(newest, started);
+            started = MergeIntoNewest(newest, started);
             if (IsRedundant(context, newest, started))
                 return (newest.Number, []);
         }
@@ -117,14 +118,14 @@ public static class DeploymentLifecycle
     private static Decision NextStep(ReconcileContext context, StackRevisions history, StackRevision revision)
     {
         var deployment = revision.Deployment!;
-        // A newer revision, from a client that sends its changes one by one, may need the objects to be pruned.
+        // A client that sends its changes one by one has added a revision, which may need the objects to be pruned.
         if (!deployment.Removals.IsEmpty
             && history.All.FirstOrDefault(item => item.Number > revision.Number && !item.IsExternal) is { } newer)
             return Updated(Superseded(revision, newer.Number));
         if (deployment.State == DeploymentState.Pruning)
             return new(Pruning.Next(context, revision), null);
         var status = DeploymentProgress.Of(context, revision);
-        // Another command changed or removed a service. Once a revision records that, it supersedes this one.
+        // Another command changed or removed a service. The revision that records this supersedes the deployment.
         if (status.Stage == RolloutStage.Replaced && history.Newest != revision && !history.HasExternalChanges)
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
@@ -145,7 +146,7 @@ public static class DeploymentLifecycle
                 revision with { Deployment = deployment with { State = afterReady, WasReady = true } },
             RolloutStage.Failed => revision with
             {
-                HasFailed = !deployment.WasReady, // a failed repeat does not undo an earlier success
+                HasFailed = !deployment.WasReady, // a failed redeployment does not undo an earlier success
                 Deployment = deployment with { State = DeploymentState.Failed, Message = status.Reason },
             },
             _ => revision,
@@ -157,8 +158,9 @@ public static class DeploymentLifecycle
         Deployment = revision.Deployment! with { State = DeploymentState.Superseded, Successor = successor },
     };
 
-    /// <summary>Both revisions have the same objects, and the new one needs none that the newest one prunes.</summary>
-    private static bool IsRepeat(StackRevision newest, StackRevision started, StateSnapshot state)
+    /// <summary>Whether the new revision only redeploys the newest one: both have the same objects, and the new one
+    /// does not wait for a service that the newest one prunes.</summary>
+    private static bool IsRedeployment(StackRevision newest, StackRevision started, StateSnapshot state)
     {
         var current = started;
         if (newest.Deployment is { IsActive: true } active)
@@ -172,8 +174,7 @@ public static class DeploymentLifecycle
         return StackRevisions.HaveSameObjects(newest, current);
     }
 
-    /// <summary>Merges a repeated deployment into the newest revision, instead of adding a revision.</summary>
-    private static StackRevision MergeRepeat(StackRevision newest, StackRevision started)
+    private static StackRevision MergeIntoNewest(StackRevision newest, StackRevision started)
     {
         var deployment = started.Deployment! with { WasReady = newest.HasSucceeded };
         if (newest.Deployment is { IsActive: true } active)
@@ -191,7 +192,7 @@ public static class DeploymentLifecycle
         };
     }
 
-    /// <summary>The stored deployment already has the outcome that the repeated one would get.</summary>
+    /// <summary>Whether storing the redeployment would not change the outcome that is already recorded.</summary>
     private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision repeated)
     {
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
@@ -205,10 +206,8 @@ public static class DeploymentLifecycle
     private static (ulong, string, string?) WithoutSpec(RecordedService service) =>
         (service.Revision, service.RegistryAuth, service.RolledBackImage);
 
-    /// <summary>
-    /// The closed revisions, plus an external one if the current state differs. That one replaces the last external
-    /// revision if it is still being deployed and its services are unchanged.
-    /// </summary>
+    /// <summary>Returns the closed revisions, plus an external revision if the stack has drifted. It replaces the
+    /// previous external revision if that one is still Running and its services have the same versions.</summary>
     private static List<StackRevision> WithExternalRevision(ReconcileContext context, StackRevisions history)
     {
         var next = history.WithCurrentState(context.Now);

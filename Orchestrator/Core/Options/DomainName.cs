@@ -4,7 +4,6 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>Host names of routes.</summary>
 public static class DomainName
 {
     /// <summary>Matches every host without a route of its own. It has no certificate, so it is HTTP only.</summary>

@@ -4,7 +4,6 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>Validates a peer's certificate against the trusted CA and the current time.</summary>
 public static class CertificateCheck
 {
     public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";

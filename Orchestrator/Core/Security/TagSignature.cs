@@ -18,11 +18,8 @@ public static class TagSignature
         Sign(cluster, string.Create(CultureInfo.InvariantCulture, $"pushed image tag\n{reference}\n{taggedAt}"));
 
     /// <param name="message">its first line names its purpose, so that the signature is valid for no other</param>
-    public static string Sign(Cluster? cluster, string message)
-    {
-        var mac = HMACSHA256.HashData(KeyOf(cluster), Encoding.UTF8.GetBytes(message));
-        return Convert.ToHexStringLower(mac, 0, Bytes);
-    }
+    public static string Sign(Cluster? cluster, string message) =>
+        Convert.ToHexStringLower(HMACSHA256.HashData(KeyOf(cluster), Encoding.UTF8.GetBytes(message)), 0, Bytes);
 
     public static bool IsValid(Cluster? cluster, PushedImage image) => CryptographicOperations.FixedTimeEquals(
         Encoding.UTF8.GetBytes(Sign(cluster, image.Reference, image.TaggedAt)),

@@ -5,7 +5,8 @@ namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
 /// Repeats a manager's startup checks, because a host's network and clock may be set up after its daemon has started.
-/// A clone has the identity and address of another running host. The caller restarts the node if a check fails.
+/// It checks that the certificate is valid now, and that this host is not a clone of another running host with the same
+/// identity and address. The caller restarts the node if a check fails.
 /// </summary>
 internal sealed class IdentityWatch(TimeProvider time)
 {
@@ -15,7 +16,7 @@ internal sealed class IdentityWatch(TimeProvider time)
     private Validity? _reportedValidity;
     private (int Count, long At) _retries;
 
-    /// <summary>True once for each certificate, since its renewal may fail.</summary>
+    /// <summary>Reports each certificate only once, because its renewal may fail.</summary>
     public bool HasInvalidCertificate(RunningNode node)
     {
         var validity = node.Identity.Current.Validity;

@@ -1,6 +1,5 @@
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>The layout of the daemon's data directory.</summary>
 internal sealed record DataPaths(string Root)
 {
     /// <summary>The replicated log and its snapshots.</summary>

@@ -141,7 +141,6 @@ internal sealed partial class GroupJoiner(
         }
     }
 
-    /// <summary>The leader changes its own address directly.</summary>
     private Task RequestJoinAsync(MemberStatus status, CancellationToken ct) => status.Role == RaftRole.Leader
         ? _changes.ChangeAddressAsync(status.Self, _address, ct)
         : client.JoinAsync(AddressesToTry(status), new RaftJoinRequest

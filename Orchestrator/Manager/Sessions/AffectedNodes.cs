@@ -6,8 +6,8 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Finds the nodes whose agents must be sent an update over their session after a change. Pure.</summary>
 internal static class AffectedNodes
 {
-    /// <param name="onNewTask">receives the node of each new task that is not a replacement; such a task does not add
-    /// its node to the result</param>
+    /// <param name="onNewTask">called with the node of each new task that is not a replacement, so that the caller can
+    /// rate-limit these updates; such a task does not add its node to the result</param>
     /// <returns>null if every node is affected</returns>
     public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
@@ -50,12 +50,12 @@ internal static class AffectedNodes
         return nodes;
     }
 
-    /// <summary>Tasks with a service account need new files. The signing key changes together with the CA.</summary>
+    /// <summary>If so, tasks with a service account need new files. The CA also covers the token signing key.</summary>
     private static bool ApiEndpointChanged(AccessSettings? before, AccessSettings? after) =>
         before is not null && after is not null
         && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
 
-    /// <summary>The settings changed by which agents detect the port that a task listens on.</summary>
+    /// <summary>Whether the settings for detecting the port that a task listens on have changed.</summary>
     private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } now
         && (DetectionDiffers(old, now, old.TemplateRevision) || DetectionDiffers(old, now, now.TemplateRevision));
@@ -67,8 +67,8 @@ internal static class AffectedNodes
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";
 
-    // An agent's own status report affects no session. A desired state never moves backward,
-    // so comparing snapshots that are several changes apart misses nothing.
+    // An agent's own status report needs no update. A desired state never moves backward, so no change is missed even
+    // if the snapshots are several transactions apart.
     private static NodeId? NodeToNotify(StateSnapshot before, StateSnapshot after, string id, out bool isNew)
     {
         var (old, now) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));

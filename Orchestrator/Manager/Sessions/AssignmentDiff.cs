@@ -11,9 +11,9 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// The tasks as last sent to a node's agent. A task's spec never changes and its status comes from the agent, so only
-/// its desired state, its suspension (a stop for a volume operation), the predecessor that it awaits and the detection
-/// of its listening ports can differ. The stop grace period is sent with them.
+/// The tasks as last sent to a node's agent. A task's spec never changes, and its status comes from the agent. So only
+/// these can differ: its desired state, its suspension (a stop for a volume operation), the predecessor that it waits
+/// for, and its port detection settings. The stop grace period is sent along with any such change.
 /// </summary>
 /// <param name="DelayedStops">tasks whose stop is delayed: sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> DelayedStops)
@@ -42,7 +42,7 @@ internal sealed record AssignmentDelta(
 {
     public bool IsEmpty => Put.IsEmpty && Removed.IsEmpty;
 
-    /// <param name="last">the number of the session's last set; if 0, the next set is a complete one</param>
+    /// <param name="last">the sequence number of the last set sent; 0 makes the next set a full snapshot</param>
     /// <returns>null if there is nothing to send</returns>
     public AssignmentSet? ToSet(ulong last) => last > 0 && IsEmpty
         ? null
@@ -56,7 +56,7 @@ internal sealed record AssignmentDelta(
 internal static class AssignmentDiff
 {
     /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
-    /// <param name="isStopDelayed">whether the task's stop is delayed, as while other nodes may route to it</param>
+    /// <param name="isStopDelayed">whether a task must keep running, such as while other nodes route to it</param>
     /// <param name="lacksNamespaces">the agent supports neither namespaces nor the whole security context. Like the
     /// other two flags, it is true for version 0.2 or earlier</param>
     public static AssignmentDelta Between(
@@ -102,7 +102,7 @@ internal static class AssignmentDiff
         return others.IsEmpty ? changed : changed.Union(others).Order(StringComparer.Ordinal);
     }
 
-    /// <summary>A suspension begins only when the delay of the stop ends, so the agent must learn that too.</summary>
+    /// <summary>A suspension begins only when its delay ends, so the end of the delay is sent to the agent.</summary>
     private static bool HasNewInstructions(ServiceTask? previous, ServiceTask? task, bool delayChanged) =>
         task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter
         || (delayChanged && task?.Suspension is not null);
@@ -145,7 +145,7 @@ internal static class AssignmentDiff
         return (modes.ToImmutable(), changed);
     }
 
-    /// <summary>A task without addresses may share the host's network, whose ports are not the task's.</summary>
+    /// <summary>A task without addresses may use the host's network, where open ports belong to others too.</summary>
     private static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) => task.Addresses.IsEmpty
         ? PortDetection.None
         : TargetPorts.DetectionOf(state, task);
@@ -160,14 +160,15 @@ internal static class AssignmentDiff
         _ => task.Desired,
     };
 
-    /// <summary>An agent downgraded to 0.2 after the placement would create the container with the default namespace's
-    /// volumes and without its security settings. It ends the task instead, so that it is rescheduled.</summary>
+    /// <summary>An agent that was downgraded to 0.2 after the placement would create the container with the default
+    /// namespace's volumes and no security settings. Such a task is shut down, so that it is rescheduled.</summary>
     private static bool NeedsNamespaceSupport(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
         task.Status.State is not (TaskState.Starting or TaskState.Running)
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
-    /// <summary>Version 0.2 would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so
-    /// such a task ends in any state. Other features have taken effect once the container starts.</summary>
+    /// <summary>A version 0.2 agent would leave sidecars unsupervised, skip probes and hooks, and expose secret
+    /// variables, so a task with these is shut down in any state. Other pod features matter only until the container
+    /// starts.</summary>
     private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
         NeedsPodsWhileRunning(spec)
         || (task.Status.State is not (TaskState.Starting or TaskState.Running) && NeedsPodsToStart(spec, state));
@@ -175,14 +176,14 @@ internal static class AssignmentDiff
     private static bool NeedsPodsWhileRunning(ServiceSpec spec) =>
         spec.Template.Pod is not null || spec.Template.Container.HasFileVariables()
         || OptionRules.Active(spec).Any(
-            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option));
+            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !OnlyAffectsCreation(option));
 
     private static bool NeedsPodsToStart(ServiceSpec spec, StateSnapshot state) =>
         PodFeatures.FirstUsedBy(spec.Template) is not null || TemplatedFiles.UsesPodFields(state, spec.Template)
         || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
 
-    /// <summary>Version 0.2 would wait forever for the values of driver secrets. A started task ends only if it has
-    /// secret variables, whose values that agent would lack for probes.</summary>
+    /// <summary>A version 0.2 agent would wait forever for the values from a secret driver. A task that has started is
+    /// shut down only if it has secret variables, because the agent would lack their values for probes.</summary>
     private static bool NeedsSecretDrivers(ServiceTask task, StateSnapshot state)
     {
         var template = state.SpecOf(task).Template;
@@ -190,7 +191,7 @@ internal static class AssignmentDiff
             && (task.Status.State < TaskState.Starting || template.AnyContainer(static c => c.HasFileVariables()));
     }
 
-    private static bool ActsAtCreation(ServiceOption option) => ContainerOptions.All.Contains(option)
+    private static bool OnlyAffectsCreation(ServiceOption option) => ContainerOptions.All.Contains(option)
         || option == PodOptions.MainName || option == PodOptions.SharesPid || option == IdentityOptions.Subdomain;
 
     /// <summary>Ended tasks stay assigned until they are deleted: their containers hold logs.</summary>
@@ -212,8 +213,9 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            // The "exclusive" label makes a partitioned node stop the task. An implied one is dropped only after the
-            // upgrade: a version 0.3 leader would replace the task, wrongly assuming that its node has stopped it.
+            // The "exclusive" label makes a partitioned node fence (stop) the task. A label that an old client added by
+            // itself is dropped only after the cluster upgrade: a version 0.3 leader would assume that the task was
+            // fenced, and replace it.
             ServiceLabels = state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,

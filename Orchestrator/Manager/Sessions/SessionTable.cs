@@ -87,9 +87,8 @@ internal sealed class SessionTable(TimeProvider time)
     /// <summary>Records that the agent closed the session, or that its host did after the daemon exited.</summary>
     public void RecordClose(NodeSession session)
     {
-        var key = session.Node.Value;
-        if (Find(session.Node) == session && _lastSeen.TryGetValue(key, out var last))
-            _lastSeen.TryUpdate(key, last with { HasClosed = true }, last);
+        if (Find(session.Node) == session && _lastSeen.TryGetValue(session.Node.Value, out var last))
+            _lastSeen.TryUpdate(session.Node.Value, last with { HasClosed = true }, last);
     }
 
     public void Forget(NodeId node) => _lastSeen.TryRemove(node.Value, out _);

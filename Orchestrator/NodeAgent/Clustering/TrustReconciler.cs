@@ -31,7 +31,8 @@ internal sealed partial class TrustReconciler(
         _settingsChanged.Set();
     }
 
-    /// <summary>A manager rejects a certificate by just disconnecting, so in a rotation that prompts a check.</summary>
+    /// <summary>Triggers a check for a missed CA rotation if the error suggests one. A manager rejects a certificate by
+    /// just disconnecting, so during a rotation a broken connection counts too.</summary>
     public void SessionFailed(Exception error)
     {
         var problem = PeerException.FindIn(error)?.Problem;
@@ -73,7 +74,7 @@ internal sealed partial class TrustReconciler(
         }
     }
 
-    /// <summary>After a suspicious session failure, checks the managers for a missed rotation.</summary>
+    /// <summary>Runs the checks that <see cref="SessionFailed"/> triggers.</summary>
     public async Task CatchUpAsync(CancellationToken ct)
     {
         while (true)
@@ -127,7 +128,7 @@ internal sealed partial class TrustReconciler(
         return true;
     }
 
-    /// <summary>Applies missed CA rotations, if that manager proves them with a CA that this node trusts.</summary>
+    /// <summary>Applies missed CA rotations from a manager, if the new CA chains to a trusted one.</summary>
     public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusalLevel, CancellationToken ct)
     {
         var identity = agent.Identity.Current;
@@ -135,7 +136,7 @@ internal sealed partial class TrustReconciler(
         {
             if (CaCatchUp.Apply(identity, await _client.CatchUpAsync(manager, identity, ct)) is not { } next)
                 return false;
-            (_desired, _issuer) = (null, ""); // they are from before the rotation
+            (_desired, _issuer) = (null, ""); // these settings predate the rotation
             if (!TryReplace(identity, next))
                 return false;
             LogCaughtUp(manager);

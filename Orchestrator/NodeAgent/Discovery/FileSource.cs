@@ -8,7 +8,6 @@ internal sealed class FileSource(string path) : IDiscoverySource
     public Task<DiscoveredAddresses> ListAsync(CancellationToken ct) =>
         Task.FromResult(Parse(SettingFile.Read(path, "the file")));
 
-    /// <summary>Skips invalid entries, and reports the first one.</summary>
     public static DiscoveredAddresses Parse(string text)
     {
         var addresses = new List<string>();

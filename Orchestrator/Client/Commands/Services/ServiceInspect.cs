@@ -27,9 +27,8 @@ internal static class ServiceInspect
             {
                 var document = await NameSearch.WithHintAsync(
                     run, ServiceClient.Kind, name, run.Api.InspectServiceAsync, ct);
-                var json = document.Json;
-                var hasNetworks = json["Endpoint"]?["VirtualIPs"] is not null
-                    || json["Spec"]?["TaskTemplate"]?["Networks"] is not null;
+                var hasNetworks = document.Json["Endpoint"]?["VirtualIPs"] is not null
+                    || document.Json["Spec"]?["TaskTemplate"]?["Networks"] is not null;
                 if (run.IsOn("--pretty") && hasNetworks && networks.Count == 0)
                 {
                     foreach (var network in await run.Api.ListNetworksAsync(null, ct))

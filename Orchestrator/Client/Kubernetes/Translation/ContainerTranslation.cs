@@ -16,7 +16,6 @@ internal enum ContainerRole
     Peer,
 }
 
-/// <summary>The secrets and configs of one container.</summary>
 internal sealed class FileReferences
 {
     public List<SecretReferenceDto> Secrets { get; } = [];
@@ -33,7 +32,6 @@ internal sealed class FileReferences
     }
 }
 
-/// <summary>Translates the containers of one pod.</summary>
 internal sealed class ContainerTranslation(Workload workload, ObjectSet set, KeyFiles files, PodVolumes volumes)
 {
     public ContainerSpecDto Translate(Field container, ContainerRole role, OptionSet options)

@@ -104,7 +104,6 @@ public sealed record ProxyTask
 
     [Key(6)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
-    /// <summary>It runs on another node.</summary>
     [Key(7)] public bool IsRemote { get; init; }
 
     /// <inheritdoc cref="RoutedTask.IsFallback"/>
@@ -191,7 +190,6 @@ public sealed record ProxyReport
 
     [Key(5)] public int Connections { get; init; }
 
-    /// <summary>Requests that matched no route.</summary>
     [Key(6)] public long Unrouted { get; init; }
 
     /// <summary>Tasks that the circuit breaker has ejected.</summary>

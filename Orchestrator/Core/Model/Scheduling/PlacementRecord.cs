@@ -2,12 +2,12 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The last node of each replica (slot) of a service, for data without a <see cref="Volume"/>, such as bind
-/// mounts. It outlives the tasks and the service.</summary>
+/// <summary>Records the node on which each replica of a service last ran, to locate data that no <see cref="Volume"/>
+/// tracks, such as bind mounts. The record outlives the tasks and the service.</summary>
 [MessagePackObject]
 public sealed record PlacementRecord : IStoreObject
 {
-    /// <summary>Qualified by its namespace. Users cannot delete a record, so it keeps no namespace in use.</summary>
+    /// <summary>Includes the namespace. Users cannot delete a record, so it does not block namespace removal.</summary>
     [Key(0)] public required string ServiceName { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();

@@ -15,24 +15,23 @@ public static class ExclusiveServices
     /// <summary>Extra time, beyond the stop grace period, for a node that is busy when the lease expires.</summary>
     public static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
-    /// <summary>Two tasks of a slot must never run at once, with or without a fence.</summary>
+    /// <summary>Two tasks of a slot must never run at once, whether or not the node fences them.</summary>
     public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
 
     /// <summary>The user has explicitly requested fencing.</summary>
-    public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsImplied(spec);
+    public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsSetByOldClient(spec);
 
-    /// <summary>The labels without the exclusive label if it was only implied.</summary>
+    /// <summary>The labels, without an exclusive label that an old client added by itself.</summary>
     public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
-        IsImplied(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
+        IsSetByOldClient(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
 
     public static bool IsStatefulSet(ServiceSpec spec) => spec.Labels.TryGetValue(WorkloadLabels.Origin, out var origin)
         && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
 
-    /// <summary>
-    /// Clients before 0.4 mark every StatefulSet without a volume claim as exclusive. Later ones always give such a set
-    /// <see cref="ServiceOptions.Reschedule"/>.
-    /// </summary>
-    private static bool IsImplied(ServiceSpec spec) => IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
+    /// <summary>Clients before 0.4 add the exclusive label to every StatefulSet without a volume claim. Only later
+    /// clients set <see cref="ServiceOptions.Reschedule"/> on such a StatefulSet, and they always do.</summary>
+    private static bool IsSetByOldClient(ServiceSpec spec) =>
+        IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)
         && !spec.Template.AllMounts().Any(
             mount => mount is { Type: MountType.Volume, Volume: null or { Driver: null } });
 

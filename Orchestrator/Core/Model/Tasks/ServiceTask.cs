@@ -160,7 +160,6 @@ public sealed record ServiceTask : IStoreObject
 /// <param name="Number">from 1; 0 when the node is the slot</param>
 public readonly record struct TaskSlot(ulong Run, int Number, NodeId? Node);
 
-/// <summary>The specific node resources granted to one task.</summary>
 [MessagePackObject]
 public sealed record TaskGrant
 {

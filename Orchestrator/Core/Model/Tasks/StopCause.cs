@@ -3,7 +3,7 @@ namespace Orchestrator.Core.Model;
 /// <summary>Why a task stops. <c>StopRules</c> defines what each cause waits for.</summary>
 public enum StopCause
 {
-    /// <summary>Version 0.4 or earlier stored only a text, and it matches no cause that affects a decision.</summary>
+    /// <summary>Version 0.4 or earlier stored only a message, which matches no cause that affects a decision.</summary>
     Unknown = 0,
 
     /// <summary>The task ended by itself, or failed a probe.</summary>
@@ -57,9 +57,9 @@ public enum StopCause
 
     Restore = 19,
 
-    /// <summary>A move or restore has already taken the task out of service, and now needs a new container.</summary>
+    /// <summary>A volume move or restore has taken the task out of service and now needs a new container.</summary>
     VolumeSwitch = 20,
 
-    /// <summary>The volume that it mounts on its node was replaced, and no longer has the current data.</summary>
+    /// <summary>The task's volume was replaced, so the copy that it mounts on its node is stale.</summary>
     OutdatedCopy = 21,
 }

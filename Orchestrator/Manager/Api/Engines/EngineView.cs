@@ -20,7 +20,6 @@ internal sealed record EngineView(
     [MemberNotNullWhen(true, nameof(Manager))]
     public bool IsCluster => Manager is not null;
 
-    /// <summary>The request may change something.</summary>
     public bool IsWrite { get; init; }
 
     public NodeEngine Local => Clients.Local ?? throw ApiException.NotImplemented(
@@ -68,7 +67,6 @@ internal sealed record EngineView(
             [.. results.Where(result => result.Error.Length > 0).Select(result => (result.engine, result.Error))]);
     }
 
-    /// <summary>Calls all engines for a list, and names the unreachable nodes in a header.</summary>
     public async Task<EngineResults<T>> ListAsync<T>(HttpContext http, Func<NodeEngine, Task<T>> call)
     {
         var timeout = EngineFilters.AreFromCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListTimeout;

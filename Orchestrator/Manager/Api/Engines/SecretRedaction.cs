@@ -7,7 +7,6 @@ internal static class SecretRedaction
 {
     private const string Hidden = HiddenValues.Placeholder;
 
-    /// <summary>Whether an inspected container has secrets among its settings.</summary>
     public static bool Applies(JsonNode? container) => LabelOf(container).Length > 0;
 
     public static void RedactInspected(JsonNode container)

@@ -42,13 +42,13 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id); // null once the service is removed
-        var served = stored is null ? null : ServedSpecs.Of(state, stored); // plus the rules that old tasks rely on
-        var routed = stored ?? RemovalOrder.StillServing(state, id); // a removed service stays for its dependents
+        var served = stored is null ? null : ServedSpecs.Of(state, stored); // keeps gateway rules that old tasks need
+        var routed = stored ?? RemovalOrder.StillServing(state, id); // dependents can still reach a removed service
         var row = routed is null ? null : ServiceRow(state, routed, served ?? routed);
         if (row is null && state.TasksOf(id).IsEmpty)
             return null;
         var hasDomain = row?.Http is { Routes.IsEmpty: false };
-        var isClusterWide = hasDomain || HasOtherEntryPoint(state, stored, served, row);
+        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, served, row);
         var noneServes = !state.TasksOf(id).Values.Any(task => ServesOnLiveNode(state, task));
         if (row is not null && served is not null && noneServes)
             row = WithoutServingTask(state, served, row);
@@ -76,8 +76,8 @@ internal sealed record ServiceRoutes
     {
         var (rows, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var needAllNodes = false;
-        // In an update, a new task in its min-ready period (Kubernetes' minReadySeconds) gets requests only through the
-        // proxies, which can retry them on a fallback, an old task that keeps running.
+        // During an update, a fallback is an old task that keeps running. A new task within minReadySeconds gets
+        // requests only through the proxies, which can retry them on a fallback.
         var fallbacks = stored is null ? [] : FallbackTasks.Fallbacks(state, stored);
         var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
         foreach (var task in state.TasksOf(id).Values)
@@ -100,7 +100,7 @@ internal sealed record ServiceRoutes
         DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
-        if (!handover.HasNewOwner) // no new owner yet
+        if (!handover.HasNewOwner)
             next = next.WithDomainsOf(before, state);
         else if (next.Service is { Http: { } http } row) // the proxies queue requests while the new owner starts
         {
@@ -115,8 +115,9 @@ internal sealed record ServiceRoutes
     /// <param name="networks">the networks that are sent to the node</param>
     public bool IsVisibleTo(ImmutableArray<NetworkId> networks) => IsClusterWide || Networks.Any(networks.Contains);
 
-    /// <summary>Any node may send it traffic: for a published port or domain, even a former one, or for auth.</summary>
-    private static bool HasOtherEntryPoint(
+    /// <summary>Whether every node needs the routes, because of a current or former published port, a former domain, or
+    /// the service's role as a forward-auth server.</summary>
+    private static bool HasClusterWideTraffic(
         StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
         served is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
         || WorkloadPorts.MayHaveConnections(state, served) || row?.Http is { IsAuthServer: true };
@@ -162,7 +163,8 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>During a planned replacement, new connections wait. Otherwise DNS returns the starting task.</summary>
+    /// <summary>For a service without a ready task. During a planned replacement, new connections wait for the new
+    /// task. Otherwise DNS returns the task that is starting.</summary>
     private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
@@ -172,12 +174,12 @@ internal sealed record ServiceRoutes
         return holdsConnections ? row with { HoldsConnections = true } : row with { Starting = starting };
     }
 
-    /// <summary>A node that loses the routes to the tasks resets the requests that are still in flight.</summary>
+    /// <summary>A former domain still needs the task routes: without them, nodes reset in-flight requests.</summary>
     private static bool HadDomain(StateSnapshot state, Service? service) =>
         service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
-    /// <param name="noneServes">no task serves on a node that is up, so those on nodes that are down are used</param>
+    /// <param name="noneServes">no task on a live node serves, so tasks on down nodes may get the traffic</param>
     private static RoutedTask? TaskRow(StateSnapshot state, ServiceTask task, Service? service, bool noneServes)
     {
         if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
@@ -213,7 +215,7 @@ internal sealed record ServiceRoutes
         };
     }
 
-    /// <summary>A down node may still forward packets. Tasks that no other can stand in for keep their rows.</summary>
+    /// <summary>A down node may still forward packets, so its irreplaceable tasks keep their routes.</summary>
     private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneServes) =>
         RouteChanges.MayCarryTraffic(node)
         && ((noneServes && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
@@ -222,7 +224,8 @@ internal sealed record ServiceRoutes
     private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? service) =>
         Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service);
 
-    /// <summary>A task whose stop waits for a long request keeps serving, or all other requests would wait.</summary>
+    /// <summary>A task that is waiting for a long request before it stops continues to accept other requests, which
+    /// would otherwise have to wait too.</summary>
     private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
         && PlannedOutages.Interrupts(state, service);
@@ -233,7 +236,7 @@ internal sealed record ServiceRoutes
         Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
     };
 
-    /// <summary>The task has local data or writes to shared storage, so its peers need this very task.</summary>
+    /// <summary>The task has local data or writes to shared storage, so no other task can substitute for it.</summary>
     private static bool IsStateful(StateSnapshot state, ServiceTask task) =>
         LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
 
@@ -274,13 +277,14 @@ internal sealed record ServiceRoutes
     public static bool Serves(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
-    /// <summary>Suspended, as for a backup. Its node may resume it while no manager can update the routes.</summary>
+    /// <summary>The task is suspended, for example for a backup. Its node may resume it at a time when no manager is
+    /// available to update the routes.</summary>
     public static bool MayResume(ServiceTask task) => task.Suspension is not null && ShouldRun(task)
         && task.Suspension.PhaseIn(task.Status) is not null;
 
     public static bool ShouldRun(ServiceTask task) => task.Desired is TaskState.Running or TaskState.Complete;
 
-    /// <summary>A replacement that may start, and so may become ready while no manager can report that.</summary>
+    /// <summary>A replacement that may start, and so may become ready while no manager can update the routes.</summary>
     public static bool IsTakingOver(ServiceTask task) => task is
     {
         MayStart: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,

@@ -5,28 +5,29 @@ using Orchestrator.Control.Usage.History;
 namespace Orchestrator.Manager.Usage.History;
 
 /// <summary>
-/// An append-only file with the frames (rows of one time step) of one tier (resolution) for a fixed period, in any
-/// order. It allows one writer and many readers. It is never flushed: checksums turn damaged data into gaps.
+/// An append-only time series file for a fixed period at one resolution. It holds one frame per time step, in any
+/// order. A frame is a header followed by that step's samples, sorted by key. Every <c>start</c> is in Unix seconds.
+/// One writer and many readers may use the file. It is never fsynced: a sample with a bad checksum reads as missing.
 /// </summary>
 internal sealed class HistorySegment : IDisposable
 {
-    /// <summary>The rows that one read of a search covers.</summary>
-    private const int Window = 64;
+    /// <summary>The number of samples that <see cref="Find"/> reads at once.</summary>
+    private const int SearchWindow = 64;
 
     private const int RowCountBits = 20;
 
     private readonly SafeFileHandle _file;
-    private readonly HistoryTier _tier;
+    private readonly HistoryTier _resolution;
 
-    /// <summary>Per step: the first row's offset and the row count, packed into one atomic value, or 0.</summary>
-    private readonly long[] _frames;
+    /// <summary>Per time step: the file offset and count of its samples, packed for atomic access; 0 if none.</summary>
+    private readonly long[] _frameIndex;
 
     private long _length;
 
     private HistorySegment(string path, HistoryTier tier, long start)
     {
-        (FilePath, _tier, Start) = (path, tier, start);
-        _frames = new long[tier.SegmentSpan / tier.Step];
+        (FilePath, _resolution, Start) = (path, tier, start);
+        _frameIndex = new long[tier.SegmentSpan / tier.Step];
         _file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite);
     }
 
@@ -35,7 +36,7 @@ internal sealed class HistorySegment : IDisposable
     public long Start { get; }
 
     public IEnumerable<long> FrameStarts =>
-        Enumerable.Range(0, _frames.Length).Select(slot => Start + (slot * _tier.Step)).Where(Has);
+        Enumerable.Range(0, _frameIndex.Length).Select(slot => Start + (slot * _resolution.Step)).Where(Has);
 
     /// <summary>Opens or creates the file, and truncates it after its last complete frame.</summary>
     public static HistorySegment Open(string path, HistoryTier tier, long start)
@@ -43,7 +44,7 @@ internal sealed class HistorySegment : IDisposable
         var segment = new HistorySegment(path, tier, start);
         try
         {
-            segment.Scan();
+            segment.RebuildIndex();
             return segment;
         }
         catch
@@ -55,16 +56,16 @@ internal sealed class HistorySegment : IDisposable
 
     public bool Has(long start) => Locate(start).Rows > 0;
 
-    /// <remarks>After a failure, the next frame overwrites what was written of this one.</remarks>
+    /// <remarks>If the write fails, the next frame overwrites the partial one.</remarks>
     public void Append(long start, ReadOnlySpan<HistoryRow> rows)
     {
-        var header = HistoryFrameHeader.Of(_tier, start, rows.Length);
+        var header = HistoryFrameHeader.Of(_resolution, start, rows.Length);
         RandomAccess.Write(_file, header.ToBytes(), _length);
         RandomAccess.Write(_file, MemoryMarshal.AsBytes(rows), _length + HistoryFrameHeader.Size);
-        Register(header);
+        AddToIndex(header);
     }
 
-    /// <summary>Replaces the content of the list with the frame's rows, damaged ones included.</summary>
+    /// <summary>Replaces the content of the list with the frame's samples, including corrupt ones.</summary>
     public void Read(long start, List<HistoryRow> rows)
     {
         var (offset, count) = Locate(start);
@@ -74,15 +75,15 @@ internal sealed class HistorySegment : IDisposable
     }
 
     /// <summary>A binary search that usually takes one read, because adjacent frames have similar keys.</summary>
-    /// <param name="position">where the search begins; receives where it ended</param>
+    /// <param name="position">the sample index at which to begin; receives the index at which the search ended</param>
     public HistoryRow? Find(long start, ulong key, ref int position)
     {
         var (offset, high) = Locate(start);
-        Span<HistoryRow> buffer = stackalloc HistoryRow[Window];
+        Span<HistoryRow> buffer = stackalloc HistoryRow[SearchWindow];
         for (var low = 0; low < high; position = (low + high) / 2)
         {
-            var first = Math.Max(low, Math.Min(position - (Window / 2), high - Window));
-            var rows = buffer[..Math.Min(Window, high - first)];
+            var first = Math.Max(low, Math.Min(position - (SearchWindow / 2), high - SearchWindow));
+            var rows = buffer[..Math.Min(SearchWindow, high - first)];
             var bytes = MemoryMarshal.AsBytes(rows);
             if (RandomAccess.Read(_file, bytes, offset + (first * HistoryRow.Size)) < bytes.Length)
                 return null;
@@ -106,26 +107,26 @@ internal sealed class HistorySegment : IDisposable
 
     private (long Offset, int Rows) Locate(long start)
     {
-        var entry = Volatile.Read(ref _frames[(start - Start) / _tier.Step]);
+        var entry = Volatile.Read(ref _frameIndex[(start - Start) / _resolution.Step]);
         return (entry >> RowCountBits, (int)(entry & ((1 << RowCountBits) - 1)));
     }
 
-    private void Register(HistoryFrameHeader header)
+    private void AddToIndex(HistoryFrameHeader header)
     {
         Volatile.Write(
-            ref _frames[(header.Start - Start) / _tier.Step],
+            ref _frameIndex[(header.Start - Start) / _resolution.Step],
             ((_length + HistoryFrameHeader.Size) << RowCountBits) + header.Rows);
         _length += header.FrameSize;
     }
 
-    private void Scan()
+    private void RebuildIndex()
     {
         var size = RandomAccess.GetLength(_file);
         Span<byte> bytes = stackalloc byte[HistoryFrameHeader.Size];
         while (HistoryFrameHeader.Read(bytes[..RandomAccess.Read(_file, bytes, _length)]) is { } header
-            && header.Step == _tier.Step && HistoryTier.Floor(header.Start, _tier.SegmentSpan) == Start
+            && header.Step == _resolution.Step && HistoryTier.Floor(header.Start, _resolution.SegmentSpan) == Start
             && _length + header.FrameSize <= size)
-            Register(header);
+            AddToIndex(header);
         if (_length < size)
             RandomAccess.SetLength(_file, _length);
     }

@@ -8,7 +8,6 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>The request pipeline: validate, route, forward, then count and log.</summary>
 internal sealed class ProxyApplication(
     ProxyState state, RetryingForwarder forwarder, AccessLogWriter? log, ProxyLimits limits, TimeProvider time)
     : IHttpApplication<Exchange>

@@ -8,7 +8,6 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Sends queries to upstream servers.</summary>
 /// <param name="servers">the host's name servers</param>
 internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Randomness random, TimeProvider time)
 {
@@ -24,20 +23,20 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>The engine tries three servers, for four seconds each.</summary>
     private static readonly TimeSpan EngineTimeout = TimeSpan.FromSeconds(12);
 
-    /// <summary>The host's first server is then preferred again: it may have names that the others lack.</summary>
+    /// <summary>After this, the host's first server is preferred again: it may know names that others lack.</summary>
     internal static readonly TimeSpan PreferenceLifetime = TimeSpan.FromSeconds(30);
 
-    /// <summary>Open queries that were sent from a client's namespace.</summary>
-    private readonly ConcurrentDictionary<(int Id, string Name), bool> _sent = new();
+    /// <summary>In-flight queries that were sent from a client's network namespace, for loop detection.</summary>
+    private readonly ConcurrentDictionary<(int Id, string Name), bool> _inFlight = new();
 
     /// <summary>The server that last replied. Queried first, so that a dead server does not delay each query.</summary>
-    private volatile Preference? _best;
+    private volatile Preference? _preferred;
 
-    /// <summary>Queries the host's servers, from the host's network: they may be on its loopback.</summary>
+    /// <summary>Queries the host's servers from its network namespace, as they may listen on its loopback.</summary>
     /// <returns>the upstream reply, with the client's ID and question restored</returns>
     internal Task<byte[]> QueryAsync(DnsQuery query, bool isStream, CancellationToken ct)
     {
-        var best = _best is { } last && time.GetElapsedTime(last.Since) < PreferenceLifetime ? last.Server : null;
+        var best = _preferred is { } last && time.GetElapsedTime(last.Since) < PreferenceLifetime ? last.Server : null;
         return QueryStaggeredAsync(
             [.. servers.Current.OrderByDescending(server => server.Equals(best))], query, QueryOneAsync, ct);
 
@@ -45,7 +44,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         {
             var reply = await ExchangeAsync(server, netns: "", query, isStream, token);
             if (reply is not null && !server.Equals(best))
-                _best = new Preference(server, time.GetTimestamp());
+                _preferred = new Preference(server, time.GetTimestamp());
             return reply;
         }
     }
@@ -68,7 +67,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
 
     /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
     internal bool HasSent(DnsQuery query) =>
-        _sent.ContainsKey((DnsQuery.ReadUInt16(query.Message.Span, 0), query.Name));
+        _inFlight.ContainsKey((DnsQuery.ReadUInt16(query.Message.Span, 0), query.Name));
 
     /// <summary>Queries the servers one after another without waiting for timeouts.</summary>
     /// <returns>the first NOERROR or NXDOMAIN reply; otherwise the last error reply, or SERVFAIL</returns>
@@ -114,7 +113,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         var key = (DnsQuery.ReadUInt16(message, 0), query.Name);
         var isFromClientNetns = netns.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
         if (isFromClientNetns)
-            _sent[key] = true;
+            _inFlight[key] = true;
         try
         {
             var type = isStream ? SocketType.Stream : SocketType.Dgram;
@@ -149,7 +148,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         finally
         {
             if (isFromClientNetns)
-                _sent.TryRemove(key, out _);
+                _inFlight.TryRemove(key, out _);
         }
     }
 

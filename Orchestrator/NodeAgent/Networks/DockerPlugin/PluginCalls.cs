@@ -9,8 +9,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// Implements Docker's remote network driver API. The engine is dockerd, and the daemon is swarmnet's. Stateless: a
-/// container's addresses (its attachment) are in the endpoint options from the daemon, then in its interface's alias.
+/// Implements Docker's remote network driver API. Here "engine" means dockerd, and "daemon" means the swarmnet daemon.
+/// The driver keeps no state. An <see cref="Attachment"/> holds a container's addresses on one network: the daemon
+/// passes it in the endpoint options, and it is then stored in the alias of the container's interface.
 /// </summary>
 internal sealed class PluginCalls(
     Connector connector, HelperFile<DnsTable> dnsTable, AttachSocketClient daemon, ContainerResolvers resolvers,
@@ -22,7 +23,7 @@ internal sealed class PluginCalls(
     private const int NextHopRoute = 0;
     private const int ConnectedRoute = 1;
 
-    /// <summary>The engine's ids are 64 characters of hexadecimal.</summary>
+    /// <summary>A lower bound only: the engine's IDs have 64 hexadecimal digits.</summary>
     private const int MinIdLength = 12;
 
     /// <returns>null for an unknown call</returns>
@@ -141,8 +142,8 @@ internal sealed class PluginCalls(
             ["StaticRoutes"] = StaticRoutes(attachment),
         };
 
-        // The engine publishes ports through the network with the default route only. Without a gateway from us it
-        // keeps the container's bridge for that, or adds docker_gwbridge, as it does in Swarm mode.
+        // The engine publishes ports only through the network that has the default route. If this driver returns no
+        // gateway, the engine uses the container's bridge network, or adds docker_gwbridge as in Swarm mode.
         if (origin.Client is { IsGuest: true }) // a standalone container
             response["DisableGatewayService"] = origin.IsInternal;
         else if (!attachment.HasDefaultRoute)

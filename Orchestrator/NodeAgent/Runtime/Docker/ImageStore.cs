@@ -5,11 +5,13 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Tracks the images that swarmnet added to the Docker engine; all others are host images, and never changed.
-/// Each was pulled, pushed (sent by a client, without a registry), or copied from a peer node after a failed pull.
-/// No registry has a pushed image, so an unstarted container (a pin) or a <c>docker save</c> file (an archive) protects
-/// it from <c>docker image prune</c>. Each pushed version has a generated tag (its name); the latest push also takes
-/// the user's tag. A private image belongs to one namespace, and must not reuse the layers of another.</summary>
+/// <summary>
+/// Tracks the images that swarmnet added to the Docker engine. All others are host images, which it never changes.
+/// An image is pulled, copied from a peer node after a failed pull, or pushed by a client without a registry.
+/// A pushed image cannot be pulled again, so it is protected from <c>docker image prune</c> by a pin (a container that
+/// never starts) or by an archive (a <c>docker save</c> file). Each pushed version has a generated tag, and the latest
+/// also gets the user's tag. A private image belongs to one namespace, and must not reuse another namespace's layers.
+/// </summary>
 public sealed class ImageStore(EngineClient client, string recordsPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
@@ -25,8 +27,8 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     private readonly ImageRecords _records = new(recordsPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 
-    /// <summary>By name: callbacks that record the images that arrived but could not be inspected.</summary>
-    private readonly ConcurrentDictionary<string, Action<ImageInspectResponse>> _unrecorded =
+    /// <summary>By image name: callbacks that record an image later, because inspecting it has failed.</summary>
+    private readonly ConcurrentDictionary<string, Action<ImageInspectResponse>> _pendingRecords =
         new(StringComparer.Ordinal);
 
     /// <summary>Serializes the changes to the tags of one repository.</summary>
@@ -101,7 +103,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
             // Record it later, so that it can be pruned. The push has failed, so it does not take the user's tag.
-            _unrecorded[name] = stored => _records.Update(all =>
+            _pendingRecords[name] = stored => _records.Update(all =>
                 all.Any(entry => entry.Name == name) ? all : all.Add(EntryOf(stored)));
             throw;
         }
@@ -202,7 +204,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     internal void SetEngineInfo(SystemInfoResponse info)
     {
         _usesContainerd = (info.DriverStatus ?? []).Any(pair => pair.Contains("io.containerd.snapshotter.v1"));
-        // An engine's own containerd stores below the engine's root. An API before 1.46 does not name the socket.
+        // An engine's embedded containerd keeps its data in DockerRootDir. APIs before 1.46 do not report the socket.
         var isSystem = info.Containerd?.Address
             is null or "/run/containerd/containerd.sock" or "/var/run/containerd/containerd.sock";
         string[] directories = [info.DockerRootDir ?? "", _usesContainerd && isSystem ? SystemContainerd : ""];
@@ -214,7 +216,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
         await RecordPendingAsync(ct);
-        // Entries added after this point may be newer than the list. Archived images would take too long to reload.
+        // Read the records first: later ones may be newer than the list. Skip archived images, which reload slowly.
         var before = _records.Entries.RemoveAll(_archives.Has);
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
@@ -226,7 +228,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return listed;
     }
 
-    /// <exception cref="RuntimeException">Pending: the leader has to copy it here; Rejected: that failed</exception>
+    /// <exception cref="RuntimeException">Pending: the image awaits a copy; Rejected: the copy failed</exception>
     internal async Task RequirePushedAsync(string image, CancellationToken ct)
     {
         var name = PushedReference.InEngine(image);
@@ -256,7 +258,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
-            _unrecorded[name] = Record;
+            _pendingRecords[name] = Record;
             throw;
         }
         return error;
@@ -271,7 +273,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         });
     }
 
-    /// <summary>The tag alone proves nothing, because a deployer can push an image of that name.</summary>
+    /// <summary>Also compares the recorded image ID, because a user can push another image with this tag.</summary>
     internal async Task<ImageInspectResponse?> FindPeerCopyAsync(string tag, CancellationToken ct) =>
         _records.Entries.FindLast(entry => entry.Name == tag && entry.CopyOf is not null) is { } copy
         && await _engine.FindAsync(tag, ct) is { } found && found.ID == copy.Id
@@ -329,13 +331,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     private async Task RecordPendingAsync(CancellationToken ct)
     {
-        foreach (var pending in _unrecorded)
+        foreach (var pending in _pendingRecords)
         {
             try
             {
                 if (await _engine.FindAsync(pending.Key, ct) is { } found)
                     pending.Value(found);
-                _unrecorded.TryRemove(pending);
+                _pendingRecords.TryRemove(pending);
             }
             catch (RuntimeException)
             {
@@ -392,7 +394,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         }
     }
 
-    /// <summary>Forgets a missing image, so that the managers learn that this node lacks it.</summary>
+    /// <summary>Finds or recovers an image. Otherwise deletes its record, so that managers learn of the loss.</summary>
     private async Task<ImageInspectResponse?> FindRecoverOrForgetAsync(string name, CancellationToken ct)
     {
         var before = _records.Entries;
@@ -404,7 +406,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return null;
     }
 
-    /// <summary>Undoes the engine's prune, which untags a pinned image, or removes both pin and image.</summary>
+    /// <summary>Recovers an image after a Docker prune has untagged it, or removed it along with its pin.</summary>
     private async Task<ImageInspectResponse?> RecoverPrunedAsync(string name, CancellationToken ct)
     {
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
@@ -428,7 +430,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return null;
     }
 
-    /// <summary>The blobs of the longest prefix of the layers that a pushed image in the engine still holds.</summary>
+    /// <summary>The blobs of the longest run of base layers that a pushed image in the engine shares.</summary>
     private async Task<List<LayerBlob>> FindBlobsAsync(string image, IEnumerable<string> layers, CancellationToken ct)
     {
         var candidates = _records.Entries.Where(entry => PrivateImages.MayReuseLayers(image, entry.Name))

@@ -8,8 +8,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
     /// <exception cref="RuntimeException">Rejected: unsupported here; Pending: the owner does not exist yet</exception>
     internal SandboxPlan Plan(RuntimeTask task)
     {
-        var shared = task.Shared.FirstOrDefault(source => source.Dependency.Network);
-        if (shared is not null)
+        if (task.Shared.FirstOrDefault(source => source.Dependency.Network) is { } shared)
             return PlanShared(shared);
         if (!task.Networks.IsEmpty)
             return PlanAttached(task);
@@ -47,8 +46,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
 
     private static SandboxPlan PlanAttached(RuntimeTask task)
     {
-        var unsupported = task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0);
-        if (unsupported is not null)
+        if (task.Networks.FirstOrDefault(network => network.EngineDriver.Length > 0) is { } unsupported)
             throw Rejection(
                 $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs "
                 + "tasks as plain processes: start Docker on this node, or constrain the service to nodes with Docker");

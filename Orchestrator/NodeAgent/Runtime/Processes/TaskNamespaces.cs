@@ -8,9 +8,9 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Starts a task's program in its own Linux namespaces. Only a temporary thread of the shim, the task's supervisor,
-/// enters them. So the shim keeps the host's mounts and network, and the network namespace ends with the task.
-/// The kinds of sandbox match <c>docker run --network</c>: Host, Joined (overlay), Alone (none), Shared (container:X).
+/// Starts a task's program in its own Linux namespaces. The shim is the process that supervises the task. Only a
+/// temporary thread of it enters the namespaces, so the shim keeps the host's mounts and network, and the network
+/// namespace ends with the task. An owner is a task whose network this one shares (<c>--network container:X</c>).
 /// </summary>
 internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 {
@@ -24,7 +24,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     private const string NscdDirectory = "/run/nscd";
 
     /// <summary>Hidden like nscd. <see cref="ResolverPath"/> often links to a file here, which systemd-resolved
-    /// replaces when interfaces change. That would drop a mount on the file, but not one on the directory.</summary>
+    /// replaces when interfaces change. That would remove a mount on the file, but not on the directory.</summary>
     private const string ResolvedDirectory = "/run/systemd/resolve";
 
     private static readonly ImmutableArray<string> ResolvedFiles = ["resolv.conf", "stub-resolv.conf"];
@@ -41,7 +41,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     {
         if (plan.Kind == SandboxKind.Shared)
             Owner()?.RestoreFiles(pid);
-        if (plan.Kind is not (SandboxKind.Joined or SandboxKind.Alone))
+        if (plan.Kind is not (SandboxKind.Joined or SandboxKind.Alone)) // only these have their own network namespace
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
@@ -111,7 +111,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         try
         {
             if (plan.Kind == SandboxKind.Shared)
-                return TryJoinOwner();
+                return TryJoinOwnerNetwork();
             IsolateMounts();
             if (plan.Kind == SandboxKind.Host)
                 return true;
@@ -158,8 +158,8 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             Bind(source, target);
     }
 
-    /// <summary>Sends the daemon this thread's ID, and waits until it confirms that the networks are attached. Then the
-    /// task starts even if the daemon is killed. Otherwise the shim exits, and the next daemon starts over.</summary>
+    /// <summary>Sends the daemon this thread's ID, and waits until it confirms that the networks are attached. The task
+    /// then starts even if the daemon dies. If it dies earlier, the shim exits and the next daemon retries.</summary>
     private static bool AwaitConfirmation()
     {
         WriteLine(StandardOutput, Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget) ?? "");
@@ -171,7 +171,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         return count == 1;
     }
 
-    private bool TryJoinOwner()
+    private bool TryJoinOwnerNetwork()
     {
         var owner = RunRecord.Load(TaskDirectory.SiblingOf(directory, plan.Owner).RunFile);
         if (owner is not { IsTaskAlive: true })
@@ -191,7 +191,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         return true;
     }
 
-    /// <summary>Enters a process's network namespace, and its mounts if <see cref="OpenTrustedMounts"/> can.</summary>
+    /// <summary>Enters a process's network namespace, and also its mount namespace if that is trusted.</summary>
     internal static void EnterProcess(int pid)
     {
         Check(LibC.unshare(LibC.CLONE_FS), "unshare the supervisor's working directory");
@@ -201,8 +201,9 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             Enter(mounts, LibC.CLONE_NEWNS);
     }
 
-    /// <summary>An unprivileged task can move to its own user namespace, and mount its files over programs that root
-    /// would run there. Enter the returned handle, not the path: the task can move after this check.</summary>
+    /// <summary>Opens a process's mount namespace if root can safely run programs in it. An unprivileged task can
+    /// create its own user namespace, and mount its files over those programs. Callers must enter the returned handle,
+    /// not the path, because the task can change namespaces after this check.</summary>
     /// <returns>null when the mount namespace belongs to another user namespace than ours</returns>
     internal static SafeFileHandle? OpenTrustedMounts(int pid)
     {

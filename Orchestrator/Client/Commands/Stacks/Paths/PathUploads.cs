@@ -4,9 +4,11 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// Replaces bind mounts (uses) of paths relative to the Compose file, which the nodes do not have. A path's name is its
-/// relative form, such as <c>./data</c>. A path that tasks write to becomes a volume, populated with the local files.
-/// Any other becomes an upload: a secret with the local files, mounted read-only. A root is one such volume or upload.
+/// Replaces the bind mounts of paths that are relative to the Compose file, because the nodes lack those files.
+/// A path that tasks write to becomes a volume, which is populated with the local files. Any other path becomes an
+/// upload: a secret that holds the local files and is mounted read-only.
+/// A <see cref="PathUse"/> is one original bind mount, and a <see cref="PathRoot"/> is one resulting volume or upload.
+/// A <c>name</c> is a relative path, such as <c>./data</c>.
 /// </summary>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
@@ -42,7 +44,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     public IReadOnlyDictionary<string, LocalTree> Trees => _secrets.Where(pair => pair.Value.Request is not null)
         .ToDictionary(pair => pair.Value.Name, pair => pair.Key.Tree);
 
-    /// <summary>Detects configuration without <c>ro</c>, which as a volume would tie tasks to a node.</summary>
+    /// <summary>Whether a path that is mounted without <c>:ro</c> looks like configuration. Such a path is uploaded,
+    /// because a volume would tie its tasks to one node.</summary>
     public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
         tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source)
             && (tree.IsFile || IsConfigurationFolder(use.Target, tree)));
@@ -84,12 +87,13 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         };
     }
 
-    /// <summary>An entrypoint writes its result next to a template, unless templates have their own folder.</summary>
+    /// <summary>A folder with templates is not read-only configuration, because an entrypoint writes the rendered files
+    /// next to them. Templates in a <c>templates</c> folder are the exception.</summary>
     private static bool IsConfigurationFolder(string target, LocalTree tree) =>
         ConfigurationTargets.Any(start => target.StartsWith(start, StringComparison.Ordinal))
         && tree.Templates.All(name => Path.Join(target, name).Contains("/templates/", StringComparison.Ordinal));
 
-    /// <summary>Innermost first, because a folder is read without the volumes inside it.</summary>
+    /// <summary>Visits the innermost paths first, because reading a folder skips the volumes inside it.</summary>
     private void KeepExistingVolumes()
     {
         foreach (var name in deployed.OverlappingVolumePaths([.. uses.Select(use => use.Name)])
@@ -100,12 +104,12 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
                 continue;
             if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, name)))
                 AddVolume(name, tree, isFile: true);
-            else if (!tree.IsFile) // a file that was missing at first was taken for a folder
+            else if (!tree.IsFile) // a folder volume for a file dates from when that file was missing
                 AddVolume(name, tree, isFile: false);
         }
     }
 
-    /// <summary>Outermost first, because a nested path shares the volume that encloses it.</summary>
+    /// <summary>Visits the outermost paths first, because a nested path shares the volume that encloses it.</summary>
     private void AddVolumesForWriters()
     {
         foreach (var writers in uses.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
@@ -114,19 +118,19 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             if (EnclosingVolume(writers.Key) is not null)
                 continue;
             var tree = Read(writers.Key);
-            if (!IsConfiguration(plan, writers, tree) && !writers.All(use => StaysReadOnly(use, tree)))
+            if (!IsConfiguration(plan, writers, tree) && !writers.All(use => RemainsUpload(use, tree)))
                 AddVolume(writers.Key, tree, tree.IsFile);
         }
     }
 
-    /// <summary>Adding <c>ro</c> for all writers turns a volume into an upload. The volume is kept.</summary>
+    /// <summary>A volume's path becomes an upload when all its writers add <c>:ro</c>. The volume is kept.</summary>
     private bool BecomesUpload(string name, LocalTree tree)
     {
         var (mounts, volume) = (uses.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
         var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.RelativePath(use.Name, name) is not null);
         if (mounts.Count == 0 || isWritten)
             return false;
-        if (!deployed.IsMounted(volume)) // an earlier deployment may have made the switch
+        if (!deployed.IsMounted(volume)) // an earlier deployment may have converted the path already
             return deployed.UploadsOf(name).Any();
         var writers = deployed.NamesOfServicesWriting(volume).ToList();
         var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any();
@@ -139,8 +143,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return true;
     }
 
-    /// <summary>A file or empty path already uploaded to this target stays an upload without <c>rw</c>.</summary>
-    private bool StaysReadOnly(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
+    /// <summary>An uploaded file or empty path stays an upload at this target unless <c>:rw</c> is set.</summary>
+    private bool RemainsUpload(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
         && (!tree.HasFiles || tree.IsFile)
         && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
 
@@ -157,7 +161,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         where root.Volume is not null && relative is { Length: > 0 }
         select (root, relative);
 
-    /// <summary>Resolves the path from the closest mount, because a moved path keeps its old name.</summary>
+    /// <summary>Reads a path's local files. Their location is derived from the closest overlapping mount, because a
+    /// path that was moved keeps its old name.</summary>
     private LocalTree Read(string name)
     {
         var use = uses.Where(item => PathNames.Overlap(item.Name, name))
@@ -169,7 +174,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             [.. VolumesInside(name).Select(item => item.Relative)]);
     }
 
-    /// <summary>A folder's mount also gets the volumes inside it, unless another mount covers their target.</summary>
+    /// <summary>Also mounts the volumes nested in the folder, unless another mount covers their target.</summary>
     private IEnumerable<PathMount> MountsFor(PathUse use)
     {
         var outer = EnclosingVolume(use.Name) ?? _roots.First(root => root.Name == use.Name);
@@ -184,7 +189,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         }
     }
 
-    /// <summary>Keeps the path's earlier upload, or packs the local files into a new secret. Null for none.</summary>
+    /// <summary>Returns the path's existing secret, a new one with the local files, or null if it needs none.</summary>
     private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
     {
         var (name, tree, location) = (root.Name, root.Tree, mounts[0].Use.Service.Location);
@@ -211,9 +216,9 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return earlier;
     }
 
-    /// <summary>An earlier upload stays if a read-only path is missing here, or a volume's path has no files.</summary>
+    /// <summary>If true, any earlier upload is kept.</summary>
     private static bool HasNothingToUpload(PathRoot root, bool isUploaded) => root.Volume is null
-        ? isUploaded && root.Tree is { Root: null, Problem: null }
+        ? isUploaded && root.Tree is { Root: null, Problem: null } // the path does not exist on this host
         : root.Tree.IsEmpty || (isUploaded && !root.Tree.HasFiles);
 
     private void ReportUnpopulatedVolume(PathRoot root, SourceLocation location)
@@ -257,8 +262,9 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             _notes.Add((KnownPaths, $"{name} -> read-only upload"));
     }
 
-    /// <summary>A numeric container user, else the owner of the earlier upload, else that of the local files.</summary>
-    /// <remarks>The earlier owner is kept, so that another user's checkout replaces no task.</remarks>
+    /// <summary>Chooses the owner of the uploaded files: the container's user if it is numeric, else the owner of the
+    /// earlier upload, else the local owner. Keeping the earlier owner means that a deployment from another user's
+    /// checkout restarts no task.</summary>
     private FileTargetDto OwnerOf(PathMount mount)
     {
         var candidates = mount.Root.Volume is null

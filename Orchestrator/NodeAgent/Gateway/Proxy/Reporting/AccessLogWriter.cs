@@ -91,7 +91,6 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
         json.WriteEndObject();
     }
 
-    /// <returns>false if the lines were not written</returns>
     private bool TryAppend(ReadOnlySpan<byte> lines)
     {
         var names = AccessLogFiles.Names;
