@@ -71,7 +71,6 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
             _ => (ServiceKind.Replicated, mode?.Replicated?.Replicas ?? 1),
         };
         var iteration = service.JobStatus?.JobIteration.Index;
-        var firstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null;
         var last = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
         return new Observation(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
         {
@@ -80,7 +79,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
             UpdateCode = service.UpdateStatus?.Code
                 ?? LegacyErrors.UpdateCodeOf(service.UpdateStatus?.Message ?? ""),
             IsCanary = service.UpdateStatus?.Canary > 0,
-            FirstRunAt = firstRunAt,
+            FirstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null,
             Outcome = last?.Outcome ?? "",
             OutcomeMessage = last?.Message ?? "",
             Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)

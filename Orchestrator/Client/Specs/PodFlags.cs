@@ -43,7 +43,7 @@ internal static class PodFlags
             var names = run.List($"{flag}-rm");
             var removed = spec.PodContainers().Where(item => item.Kind == kind && names.Contains(item.Name)).ToList();
             ListFlag.WarnIfMissing(run, $"{flag}-rm", names.Except(removed.Select(item => item.Name!)));
-            // The pod stays, even if it is empty: an update without one keeps the stored containers.
+            // Send the pod even if it is empty, because an update without a pod keeps the stored containers.
             if (removed.Count > 0)
                 spec.Task().Pod = new PodDto { Containers = [.. spec.PodContainers().Except(removed)] };
         }
@@ -64,7 +64,8 @@ internal static class PodFlags
             $"Its containers: {string.Join(", ", spec.PodContainers().Select(item => item.Name).Prepend(main))}");
     }
 
-    /// <summary>Swaps it with the main container, so that container flags apply to it. A second call undoes.</summary>
+    /// <summary>Swaps the container's settings with those of the main container, so that the container flags apply to
+    /// it. A second call swaps them back.</summary>
     public static void Swap(ServiceSpecDto spec, PodContainerDto container)
     {
         var task = spec.Task();
@@ -103,7 +104,7 @@ internal static class PodFlags
         ShareScratchOptions(spec);
     }
 
-    /// <summary>The API requires the same options in each mount of a scratch volume; users write them once.</summary>
+    /// <summary>Copies a scratch volume's options to all its mounts, because the API requires them in each.</summary>
     private static void ShareScratchOptions(ServiceSpecDto spec)
     {
         var mounts = spec.PodContainers().Select(item => item.ContainerSpec).Prepend(spec.Container())

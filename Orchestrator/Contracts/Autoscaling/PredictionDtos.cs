@@ -19,13 +19,13 @@ public sealed record ForecastDto
     /// <summary><c>trend</c>, <c>daily</c>, <c>weekly</c>, or <c>none</c> with too little history.</summary>
     public string Model { get; set; } = "";
 
-    /// <summary>The predicted peak until a task created now is ready.</summary>
+    /// <summary>The predicted peak during the time that a new task needs to become ready.</summary>
     public double? Value { get; set; }
 
     /// <summary>The model's recent mean absolute error.</summary>
     public double? Error { get; set; }
 
-    /// <summary>The smallest error of the last value, the mean, and their midpoint as a forecast.</summary>
+    /// <summary>The error of the best naive forecast: the last value, the mean, or the average of the two.</summary>
     public double? NaiveError { get; set; }
 
     public string Message { get; set; } = "";

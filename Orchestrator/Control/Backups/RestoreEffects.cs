@@ -16,14 +16,13 @@ public static class RestoreEffects
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
-    /// <summary>The warnings are in the response, because a client may not wait for the run.</summary>
+    /// <summary>Warnings for the API response, because a client may not wait for the restore to finish.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run) =>
         SiblingsOf(state, run) is { Length: > 0 } siblings
             ? RisksOf(state, run).Prepend(
                 $"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}")
             : RisksOf(state, run);
 
-    /// <summary>One warning for each independent risk to data or availability.</summary>
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
         var overwritesWithDump = run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false };

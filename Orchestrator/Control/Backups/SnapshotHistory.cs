@@ -2,17 +2,16 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The result of listing one volume's snapshots.</summary>
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
-/// <summary>Decides which restic snapshots are good, for restore and retention. Volumes backed up during one stop of
-/// their tasks are partners; their snapshots form a set (a consistency group). A volume is "replaced" if it got other
-/// data, as after a reset, and "emptied" if it lost all its files; see <see cref="VolumeLineage"/>. Pure.</summary>
+/// <summary>Decides which restic snapshots are valid, for restore and retention. Volumes that are backed up while their
+/// tasks are stopped together form a consistency group, and are each other's partners. A volume is replaced if it got
+/// other data, as after a reset, and emptied if it lost all its files; see <see cref="VolumeLineage"/>. Pure.</summary>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, VolumeLineage> _lineages = new(StringComparer.Ordinal);
-    private readonly Dictionary<(string Volume, string? Set), ResticSnapshot> _bySet = [];
+    private readonly Dictionary<(string Volume, string? Group), ResticSnapshot> _byGroup = [];
     private readonly HashSet<string> _failed = [];
 
     public SnapshotHistory(StateSnapshot state, string ns, IEnumerable<VolumeSnapshots> listings)
@@ -27,7 +26,7 @@ public sealed class SnapshotHistory
             var failures = catalog.BackupsOf(ns, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
             foreach (var snapshot in snapshots)
             {
-                _bySet[(volume, SnapshotNames.GroupOf(snapshot))] = snapshot;
+                _byGroup[(volume, SnapshotNames.GroupOf(snapshot))] = snapshot;
                 if (failures.Any(run => SnapshotNames.BelongsTo(snapshot, run)))
                     _failed.Add(snapshot.Id);
             }
@@ -45,11 +44,11 @@ public sealed class SnapshotHistory
 
     public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
-    /// <returns>the partner's snapshot in the same set; null if it is missing</returns>
+    /// <returns>the partner's snapshot in the same consistency group; null if it is missing</returns>
     public ResticSnapshot? PartnerSnapshotOf(ResticSnapshot snapshot, string partner) =>
-        SnapshotNames.GroupOf(snapshot) is { } set ? _bySet.GetValueOrDefault((partner, set)) : null;
+        SnapshotNames.GroupOf(snapshot) is { } groupId ? _byGroup.GetValueOrDefault((partner, groupId)) : null;
 
-    /// <returns>why it is not restored by default, as the rest of "snapshot ID ..."; null if it is good</returns>
+    /// <returns>why it is not restored by default, as text to follow "snapshot ID"; null if it is valid</returns>
     public string? DefectOf(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id))
@@ -58,7 +57,7 @@ public sealed class SnapshotHistory
             return "was taken just before a restore";
         if (_lineages[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
-        // A partner without any snapshot has an unknown or unreadable repository, which is no evidence about a set.
+        // Skip partners without any snapshot: their repository is unknown or unreadable, so the group may be complete.
         foreach (var partner in SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
         {
             if (PartnerSnapshotOf(snapshot, partner) is not { } match)
@@ -71,7 +70,8 @@ public sealed class SnapshotHistory
             : null;
     }
 
-    /// <summary>The set is complete, but a volume was replaced or emptied: only a user knows if on purpose.</summary>
+    /// <summary>The consistency group is complete, but one of its volumes was replaced or emptied. Only the user knows
+    /// whether that was intended.</summary>
     public bool IsAfterDataLoss(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
@@ -81,7 +81,7 @@ public sealed class SnapshotHistory
             && DefectOf(volume, snapshot) is not null;
     }
 
-    /// <summary>The volumes of the snapshot's set that had lost all their files.</summary>
+    /// <summary>The volumes of the snapshot's consistency group that had lost all their files.</summary>
     public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
     [
         .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
@@ -89,7 +89,7 @@ public sealed class SnapshotHistory
             && _lineages[name].IsEmptied(match)),
     ];
 
-    /// <returns>the newest good snapshot, preferably of this cluster or one it was restored from; else null</returns>
+    /// <returns>the newest valid snapshot, preferably of this cluster or one it was restored from; else null</returns>
     public ResticSnapshot? DefaultOf(string volume) =>
         SnapshotsOf(volume).OrderBy(Owners.RankOf).LastOrDefault(snapshot => DefectOf(volume, snapshot) is null);
 }

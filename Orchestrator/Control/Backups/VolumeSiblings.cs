@@ -6,10 +6,11 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Finds siblings: volumes that the same task writes to, and that are therefore backed up together. Specs count as well
-/// as tasks, so the result holds at zero replicas and for volumes that do not exist. Pure.
+/// Finds siblings: volumes that the same task writes to, and that are therefore backed up together. It examines service
+/// specs as well as tasks, so it also works at zero replicas and for volumes that do not exist yet. Pure.
 /// </summary>
-/// <remarks>A copy is a volume on one node; it records its replicas (slots). Names have no namespace prefix.</remarks>
+/// <remarks>A copy is a volume's data on one node, and records the slots (replicas, such as <c>db.1</c>) that use it.
+/// Volume names in parameters and results have no namespace prefix.</remarks>
 public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -21,18 +22,18 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     public IEnumerable<Service> ServicesOf(string volume) =>
         SlotsMounting(volume).Select(slot => slot.Service).Distinct();
 
-    /// <summary>The other volumes that those specs mount with it, read-only ones included.</summary>
+    /// <summary>The other volumes that the specs mount together with this one, including read-only mounts.</summary>
     public IEnumerable<string> MountedWith(string volume) => SlotsMounting(volume).SelectMany(slot => slot.Mounts)
         .Select(mount => EngineNames.DisplayName(mount.Name)).Except([volume]);
 
     /// <summary>The other local volumes of the tasks that write to this one.</summary>
     public IEnumerable<string> Of(string volume)
     {
-        var ofTasks = BackupCatalog.ActiveCopies(state, ns, volume)
+        var taskMounts = BackupCatalog.ActiveCopies(state, ns, volume)
             .Where(copy => state.Node(copy.NodeId) is { IsDown: false })
             .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).Select(task => VolumeMounts.Of(state, task));
-        var ofSpecs = SlotsMounting(volume).Select(slot => slot.Mounts);
-        return ofTasks.Concat(ofSpecs).Select(WritableNames).Where(names => names.Contains(volume))
+        var specMounts = SlotsMounting(volume).Select(slot => slot.Mounts);
+        return taskMounts.Concat(specMounts).Select(WritableNames).Where(names => names.Contains(volume))
             .SelectMany(names => names).Concat(FormerSiblingsOf(volume))
             .Where(name => name != volume).Distinct().Order(StringComparer.Ordinal);
     }
@@ -53,17 +54,17 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         && BackupCatalog.ActiveCopies(state, ns, name) is [{ IsCreated: true } other]
         && other.NodeId == copy.NodeId);
 
-    /// <summary>The volumes of a removed service still belong together: it may be deployed again.</summary>
+    /// <summary>The volumes of a removed service remain siblings, because the service may be deployed again.</summary>
     private IEnumerable<string> FormerSiblingsOf(string volume)
     {
         if (SlotsMounting(volume).Any())
             return [];
-        var ofSlots = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => state.VolumesOn(copy.NodeId)
+        var sameSlot = BackupCatalog.ActiveCopies(state, ns, volume).SelectMany(copy => state.VolumesOn(copy.NodeId)
             .Where(other => other.IsActive && other.Namespace == ns && other.Slots.Intersect(copy.Slots).Any()));
         // A volume that was reset or removed records no slots, so also take the volumes of its last backup.
         var last = _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
-        var ofLastRun = last is null ? [] : RunGroups.RunsOf(state, last);
-        return ofSlots.Select(copy => copy.DisplayName).Union(ofLastRun.Select(run => run.Volume))
+        var backedUpTogether = last is null ? [] : RunGroups.RunsOf(state, last);
+        return sameSlot.Select(copy => copy.DisplayName).Union(backedUpTogether.Select(run => run.Volume))
             .Where(other => !SlotsMounting(other).Any());
     }
 
@@ -78,15 +79,16 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
         return from service in Services
                from slot in slots
                let mounts = VolumeMounts.Of(service.Spec, service.Id, slot)
-               where mounts.Any(mount => mount.Name == name && Counts(mount, service, slot))
+               where mounts.Any(mount => mount.Name == name && AppliesToSlot(mount, service, slot))
                select (service, mounts);
 
-        // If a mount's name does not depend on the slot, only slot 1 and the slots recorded in a copy count.
-        bool Counts(VolumeMount mount, Service service, int slot) => VolumeMounts.IsPerSlot(mount.Mount) || slot == 1
-            || RecordedSlots(volume).Contains($"{service.Spec.Name}.{slot}");
+        // A name without a slot template matches every candidate, so accept only slot 1 and the recorded slots.
+        bool AppliesToSlot(VolumeMount mount, Service service, int slot) => VolumeMounts.IsPerSlot(mount.Mount)
+            || slot == 1 || RecordedSlots(volume).Contains($"{service.Spec.Name}.{slot}");
     }
 
-    /// <summary>Slot 1, and each number in the names: it may be .Task.Slot, or .Task.Ordinal (one less).</summary>
+    /// <summary>Guesses which slots may mount the volume: slot 1, and N and N + 1 for each number N in the volume's
+    /// name or recorded slots. N may come from <c>.Task.Slot</c> or from the zero-based <c>.Task.Ordinal</c>.</summary>
     private int[] CandidateSlots(string volume) => RecordedSlots(volume).Append(volume)
         .SelectMany(text => Numbers().Matches(text))
         .Select(number => int.Parse(number.ValueSpan, CultureInfo.InvariantCulture))

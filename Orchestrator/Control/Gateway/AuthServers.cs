@@ -22,7 +22,7 @@ public static class AuthServers
         var ns = NamespaceOf(site, address);
         var (service, port) = Find(state.In(ns), address);
 
-        // One message, so that it does not reveal which services the other namespace has.
+        // Both cases share one message, so that it does not reveal which services the other namespace has.
         if (ns != site.Namespace && (service is null || !ShareNetwork(state, site, service)))
             return (null, $"no service {address.Name} of namespace {address.Namespace} shares a network with this "
                 + "service: attach both to a shared network");
@@ -53,7 +53,8 @@ public static class AuthServers
         return null;
     }
 
-    /// <summary>Validates only added addresses in other namespaces: a stack may create its own server later.</summary>
+    /// <summary>Validates the newly added addresses that point to another namespace. An auth server in the same
+    /// namespace need not exist yet, because the stack may create it later.</summary>
     public static string? Validate(StateSnapshot state, Service desired, Service? old) =>
     (
         from address in GatewayOptions.AuthAddressesOf(desired.Spec.Labels)
@@ -71,7 +72,7 @@ public static class AuthServers
         ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site)
             .Distinct().Select(id => state.Unscoped.Service(id)!);
 
-    /// <summary>The ids of the site and the server of each address that resolves differently after a change.</summary>
+    /// <summary>For each address that resolves differently after a change, the IDs of its site and server.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
     {
         if (!SitesIn(before).Any() && !SitesIn(after).Any())
@@ -102,7 +103,8 @@ public static class AuthServers
         .ServicesWithPrefix(state, RouteClaims.OnForwardAuth)
         .UnionBy(RouteClaims.ServicesWithPrefix(state, RouteClaims.OnEarlierRules), service => service.Id);
 
-    /// <summary>Addresses of old specs, which apply during an update. Ignores tasks, as the cache must.</summary>
+    /// <summary>The auth addresses of old specs, which still apply during a rolling update. The result must not depend
+    /// on tasks, because <see cref="Affected"/> reuses the cached references when only tasks have changed.</summary>
     private static IEnumerable<AuthAddress> OldSpecAddressesOf(StateSnapshot state, Service site) =>
         state.Claims.ContainsKey(RouteClaims.OnEarlierRules + site.Key)
             ? state.RevisionsOf(site.Id).Select(revision => revision.Spec.Labels)
@@ -112,7 +114,7 @@ public static class AuthServers
     private static string NamespaceOf(Service site, AuthAddress address) =>
         address.Namespace is null ? site.Namespace : Namespaces.ToStored(address.Namespace);
 
-    /// <summary>Resolves a service, or a service name (like a Kubernetes Service) that has one service.</summary>
+    /// <summary>Finds the target service. A service name (like a Kubernetes Service) must select exactly one.</summary>
     private static (Service? Service, int Port) Find(StateSnapshot view, AuthAddress address)
     {
         if (!address.IsServiceName)
@@ -128,7 +130,7 @@ public static class AuthServers
         return port is null ? default : (view.ServiceNamed(only), port.Value);
     }
 
-    /// <summary>Each namespace's view lacks the networks that are no longer shared with it.</summary>
+    /// <summary>Checks both namespaces, because a network may no longer be shared with one of them.</summary>
     private static bool ShareNetwork(StateSnapshot state, Service site, Service server) =>
         state.In(site.Namespace).NetworksOf(site.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();

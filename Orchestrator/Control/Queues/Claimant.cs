@@ -4,7 +4,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Identical unschedulable tasks that may reclaim capacity from other queues (namespaces).</summary>
+/// <summary>A group of identical pending tasks that may preempt tasks of other fair-share queues (namespaces) to
+/// reclaim capacity.</summary>
 /// <param name="Since">when the oldest waiting task of their group began to wait</param>
 internal sealed record Claimant(
     Preemptor Preemptor, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
@@ -12,17 +13,17 @@ internal sealed record Claimant(
     /// <summary>Limits the cost of one search for victims.</summary>
     private const int MaxNodes = 100;
 
-    /// <summary>The tasks wait for the capacity of those that they replace, not for their queue's share.</summary>
+    /// <summary>The tasks wait for their predecessors to release capacity, not for their queue's fair share.</summary>
     public bool IsReplacement { get; init; }
 
     public GroupNodes Group => Preemptor.Group;
 
-    /// <summary>The nodes that would take a task if other tasks did not reserve their resources.</summary>
+    /// <summary>The nodes on which a task would fit if other tasks had not reserved the resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
         (Preemptor.OnlyNode is { } only ? [only] : Enumerable.Range(0, table.Count).Select(at => table[at]))
             .Where(LacksOnlyResources);
 
-    /// <summary>Only others' reservations keep the task off the node: queues do not compete for ports.</summary>
+    /// <summary>The task would fit without others' reservations. Queues do not compete for host ports.</summary>
     public bool LacksOnlyResources(Candidate node) => (Preemptor.OnlyNode ?? node) == node
         && !NodeFilters.HasResources(Group.Request, node.Usage, node.Capacity)
         && NodeFilters.HasResources(Group.Request, NodeUsage.None, node.Capacity)

@@ -30,7 +30,6 @@ internal sealed class NodePools(CandidateTable table)
         return pool;
     }
 
-    /// <summary>Clears the journal and the pools when the journal has grown too long.</summary>
     public void Trim()
     {
         if (table.Journal.Count <= MaxChanges)

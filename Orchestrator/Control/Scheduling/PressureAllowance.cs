@@ -4,11 +4,12 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A node under memory or disk pressure takes only replacements of its tasks that fit nowhere else.</summary>
+/// <summary>Keeps new tasks off a node that is under memory or disk pressure. The exception is a task that replaces one
+/// of the node's own tasks, and fits on no other node.</summary>
 /// <remarks>Without that exception, a single node or a database's node could not restart or update its tasks.</remarks>
 internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
 {
-    /// <summary>How many predecessors are followed: a replacement may itself be replaced while it is pending.</summary>
+    /// <summary>Limits the search for a predecessor: a pending replacement may itself have been replaced.</summary>
     private const int MaxPredecessors = 8;
 
     /// <summary>By node ID: the service's placed tasks, plus the replacements that only this node can run.</summary>

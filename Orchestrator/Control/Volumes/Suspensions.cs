@@ -4,20 +4,19 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Stops the containers of the tasks that mount a volume, while a backup, restore or move has locked it
-/// (<see cref="VolumeHold"/>). The tasks are not replaced, and the stop is a lease, so the node can resume them without
-/// a manager. A copy is the volume's data on one node. Pure.
-/// </summary>
+/// <summary>Suspends the tasks that mount a volume while a backup, restore or move has locked it
+/// (<see cref="VolumeHold"/>). Their containers stop, but the tasks are not replaced. A suspension is a lease, so the
+/// node can resume the tasks without a manager. A copy is the volume's data on one node. Pure.</summary>
 public static class Suspensions
 {
     public const string ResumedError =
         "the node started the volume's tasks again: it reached the downtime limit, or lost contact with the managers";
 
-    /// <summary>A node resumes a task this long after the last renewal. It outlasts a change of leader.</summary>
+    /// <summary>A node resumes a task this long after the last renewal. That allows for a leader election.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
 
-    /// <summary>Suspends the tasks that mount the copies. Evicts unstarted ones, and those on pre-0.4 nodes.</summary>
+    /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is older than
+    /// version 0.4, are evicted instead.</summary>
     public static ImmutableArray<Change> StopMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
     {
@@ -35,8 +34,8 @@ public static class Suspensions
     }
 
     /// <summary>
-    /// Evicts the suspended tasks before the volume's name is switched to another copy. Once they have ended, none can
-    /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> is final.
+    /// Evicts the suspended tasks before the cutover to another copy of the volume. Once they have ended, none can
+    /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> can no longer change.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictMountingTasks(
@@ -75,7 +74,7 @@ public static class Suspensions
     private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // excludes jobs
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
-    /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>
+    /// <summary>The task, and those that share its network or volumes and would lose them when it stops.</summary>
     private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>
         state.SharersOf(task.Id).Values.Where(dependent => CanSuspend(state, dependent))
             .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);

@@ -5,11 +5,10 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>A task's mount of a named volume.</summary>
 /// <param name="Name">in the form of <see cref="Volume.Name"/></param>
 public sealed record VolumeMount(string Name, Mount Mount)
 {
-    /// <summary>Whether the volume is local on the node. An existing one wins: engines ignore new options.</summary>
+    /// <summary>An existing volume takes precedence, because engines ignore a mount's options for it.</summary>
     public bool IsLocalOn(Node? node) =>
         node?.Description.Volumes?.Find(Name)?.IsLocal ?? VolumeDrivers.IsLocal(Mount.Volume?.Driver);
 }
@@ -53,7 +52,7 @@ public static class VolumeMounts
 
     public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot") || Uses(mount, ".Task.Ordinal");
 
-    /// <summary>Several tasks of the service mount this same name at a time.</summary>
+    /// <summary>Several tasks of the service may mount a volume of the same name at the same time.</summary>
     public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>
         spec.Mode.IsPerNode || (AutoscaleOptions.MaxConcurrency(spec) > 1 && !IsPerSlot(mount));
 
@@ -61,7 +60,7 @@ public static class VolumeMounts
     public static string? SlotOf(StateSnapshot state, ServiceTask task) =>
         task.PinnedNode is null ? state.NameOf(task) : null;
 
-    /// <summary>A rejected task counts until it is retried.</summary>
+    /// <summary>A rejected task still needs its volumes until it is retried.</summary>
     public static bool NeedsVolumes(ServiceTask task) => task.Desired <= TaskState.Complete
         && (!task.Status.State.IsTerminal() || task.Status.State == TaskState.Rejected);
 

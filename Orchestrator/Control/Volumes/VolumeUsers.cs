@@ -20,13 +20,15 @@ public sealed class VolumeUsers(StateSnapshot state)
             .Concat(TasksByVolumeAndNode[(volume.Name, null)].Where(task => WillUse(task, volume)))
         : [];
 
-    /// <summary>The node's volume list, if not truncated, lacks a volume that it had or shows a replacement.</summary>
+    /// <summary>The volume was created, but its node's inventory lacks it, or shows that it was replaced. A truncated
+    /// inventory is inconclusive, and gives false.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
         && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
         && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 
-    /// <summary>It is bound like a local PersistentVolume, is the replica's own, or the service is global.</summary>
+    /// <summary>A pending task will use the volume if it is bound like a local PersistentVolume, if it has the data of
+    /// the task's replica (slot), or if the service is global.</summary>
     private bool WillUse(ServiceTask task, Volume volume) => VolumeMounts.SlotOf(state, task) is { } slot
         && (volume.IsBound || volume.Slots.Contains(slot) || state.SpecOf(task).Mode.IsPerNode);
 

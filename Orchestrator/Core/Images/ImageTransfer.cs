@@ -16,7 +16,8 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     private const int TarBlock = 512;
     private const long MaxLayerBytes = 1L << 40;
 
-    /// <summary>An engine ignores the data of a layer that it has, so a digest alone would give access to it.</summary>
+    /// <summary>Checks the received layers against their digests. An engine ignores the data of a layer that it already
+    /// has, so a sender who knows only the digest could otherwise gain access to that layer.</summary>
     public bool VerifiesLayers { get; init; }
 
     public static long LengthOf(ArchivedImage image, int omitted) =>
@@ -62,7 +63,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
     /// cannot load a prefix of the archive.
     /// </summary>
     /// <param name="tag">a valid image reference, which needs no escaping in JSON</param>
-    /// <param name="blobs">null for Docker's format; for OCI, the omitted layers. Received ones are appended.</param>
+    /// <param name="blobs">null for Docker's format; for OCI, the omitted layers, to which new ones are added</param>
     /// <param name="reserve">called with the length of each layer before it is written</param>
     public async Task WriteArchiveAsync(
         Stream input, Stream output, string tag, List<LayerBlob>? blobs, Action<long> reserve, Action onChunkWritten,
@@ -131,7 +132,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         "0000644"u8.CopyTo(header.AsSpan(100));
         header[124] = 0x80;
         BinaryPrimitives.WriteInt64BigEndian(header.AsSpan(128), length);
-        "        0"u8.CopyTo(header.AsSpan(148)); // the checksum counts as spaces; then the type of a regular file
+        "        0"u8.CopyTo(header.AsSpan(148)); // 8 spaces as the checksum's placeholder, then type 0 (regular file)
         "ustar  "u8.CopyTo(header.AsSpan(257));
         var checksum = Convert.ToString(header.Sum(value => value), 8).PadLeft(6, '0');
         Encoding.ASCII.GetBytes(checksum + '\0', header.AsSpan(148));

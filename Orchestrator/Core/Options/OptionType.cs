@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Options;
 
-/// <summary>How the command line takes the value of an option.</summary>
 public enum FlagKind
 {
     Value,

@@ -84,7 +84,6 @@ public sealed class ProbeOptions
 
     public ServiceOption Http => Targets[(int)ProbeKind.Http];
 
-    /// <summary>The settings that only an HTTP probe may have.</summary>
     public ImmutableArray<ServiceOption> HttpSettings => [_headers, _followsRedirects];
 
     public ImmutableArray<ServiceOption> All { get; }

@@ -3,7 +3,6 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Events;
 
-/// <summary>Converts stored events to the format that API clients and webhooks receive.</summary>
 internal static class EventMapper
 {
     /// <summary>The type of events that concern no cluster object.</summary>

@@ -37,7 +37,6 @@ internal sealed class GatewayHealth
     public RouteProblem? Of(Service service, HttpRoute route) =>
         Of(new RouteNeeds(route.Tls != CertificateSource.None, RouteOptions.ExcludesOlderNodes(service.Spec)));
 
-    /// <summary>The problem that any HTTPS route would have.</summary>
     public RouteProblem? OfAnyRoute() => Of(new RouteNeeds(IsHttps: true));
 
     private RouteProblem? Of(RouteNeeds needs)

@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Problems;
 /// <summary>Connected nodes whose tasks cannot reach each other. Pure.</summary>
 internal static class TrafficProblems
 {
-    /// <summary>One firewall breaks many links, so a broken link is attributed to the node that has more.</summary>
+    /// <summary>A firewall breaks many links, so each is attributed to the end with more broken links.</summary>
     public static IEnumerable<Problem> Of(StateSnapshot state)
     {
         if (state.Nodes.Values.All(node => node.Description.Networking is not { UnreachablePeers.IsEmpty: false }))

@@ -36,7 +36,6 @@ internal sealed class TaskFileStore(string root)
 
     private TaskTokenSet _tokens = new();
 
-    /// <summary>Why tasks lack the values of secrets with a driver.</summary>
     private readonly ConcurrentDictionary<(TaskId Task, FileId Secret), (RuntimeFailure Kind, string Text)>
         _pluginFailures = new();
 
@@ -215,7 +214,6 @@ internal sealed class TaskFileStore(string root)
             .Concat(SecretContents(container, task.TaskId).Select(file => file.Content.Data))
             .Select(data => Encoding.UTF8.GetString(data.Span));
 
-    /// <summary>One of the container's templated secrets and configs contains the text.</summary>
     public bool HasTemplateWith(ContainerSpec container, ReadOnlySpan<byte> text)
     {
         foreach (var file in container.Secrets.Concat(container.Configs))

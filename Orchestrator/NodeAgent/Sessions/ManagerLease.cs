@@ -5,9 +5,9 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// The node's lease from the leader, which exclusive tasks (never two per slot, even in a partition) need to run. It
-/// counts from when the renewal was sent, since the response may be delayed. It must survive a daemon restart but not a
-/// reboot, so its file needs no fsync.
+/// The node's lease from the leader. Exclusive tasks, which must not run twice even in a partition, run only while it
+/// is valid. It starts when the renewal is sent, because the response may be delayed. It must survive a daemon restart
+/// but not a reboot, so its file needs no fsync.
 /// </summary>
 internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, ILogger log)
 {
@@ -22,7 +22,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     private HostUptime? _lastRequest;
     private bool _isNeeded;
 
-    /// <summary>Renewals are needed while the node has an exclusive task. True if that has just begun.</summary>
+    /// <summary>Renewals are needed while the node has an exclusive task. Returns true when that need begins.</summary>
     public bool SetNeeded(bool isNeeded)
     {
         lock (_lock)
@@ -81,7 +81,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
     }
 
-    /// <summary>Makes a renewal due now. One sent before the node counted as ready may get no response.</summary>
+    /// <summary>Makes a renewal due now, because one sent before the node was ready may get no response.</summary>
     public void RenewNow()
     {
         lock (_lock)

@@ -33,7 +33,6 @@ public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 
     public int CompareTo(MemberId other) => Value.CompareTo(other.Value);
 
-    /// <summary>Hexadecimal, without leading zeros.</summary>
     public override string ToString() => Value.ToString("x", CultureInfo.InvariantCulture);
 }
 
@@ -71,8 +70,7 @@ public static class MembershipChange
     {
         Invariant.Require(membership.Find(id) is null, "a member is added once");
         Invariant.Require(!membership.HasRemoved(id), "a removed member never comes back");
-        var learner = new Member(id, node, address, Votes: false);
-        return membership with { Members = Sorted(membership.Members.Add(learner)) };
+        return membership with { Members = Sorted(membership.Members.Add(new(id, node, address, Votes: false))) };
     }
 
     /// <exception cref="InvariantException">no such member</exception>
@@ -87,7 +85,6 @@ public static class MembershipChange
     public static Membership WithAddress(this Membership membership, MemberId id, string address) =>
         membership.Replace(id, member => member with { Address = address });
 
-    /// <summary>Removes the member permanently.</summary>
     /// <exception cref="InvariantException">no such member</exception>
     public static Membership Remove(this Membership membership, MemberId id)
     {

@@ -40,7 +40,6 @@ internal sealed class SnapshotReceiver(RaftState state, ReceivedPart part)
         Reply(state.Log.PositionAt(state.Commit), 0, isInstalled: true);
     }
 
-    /// <summary>The next chunk of the current snapshot, or the first chunk of another.</summary>
     private bool IsNext(Message.SnapshotChunk chunk) => chunk.Offset == (IsSame(chunk) ? _part.Bytes : 0);
 
     private bool IsSame(Message.SnapshotChunk chunk) =>

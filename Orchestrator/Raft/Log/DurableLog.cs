@@ -11,8 +11,7 @@ namespace Orchestrator.Raft.Log;
 /// </remarks>
 public sealed class DurableLog : IDisposable
 {
-    /// <summary>A buffer that has grown beyond this size is released after use.</summary>
-    private const int KeptBuffer = 4 * 1024 * 1024;
+    private const int MaxRetainedBufferBytes = 4 * 1024 * 1024;
 
     private readonly LogEnv _env;
     private readonly List<Segment> _segments;
@@ -58,7 +57,7 @@ public sealed class DurableLog : IDisposable
         if (_active is null || _active.End >= _env.SegmentBytes || _active.Segment.KeyId != _env.Keys.Active.Id)
             BeginSegment();
         _active!.Append(Encode(entries));
-        if (_buffer.Length > KeptBuffer)
+        if (_buffer.Length > MaxRetainedBufferBytes)
             _buffer = [];
     });
 

@@ -8,7 +8,6 @@ internal delegate void ByteSink(ReadOnlySpan<byte> bytes);
 /// <summary>Content that is produced while it is written, because it may have hundreds of megabytes.</summary>
 internal sealed record StreamedContent(long Length, Action<ByteSink> WriteTo);
 
-/// <summary>Passes a serializer's output to a sink through one buffer.</summary>
 internal sealed class SinkWriter(ByteSink sink) : IBufferWriter<byte>
 {
     /// <summary>Below the threshold of the large object heap.</summary>

@@ -26,7 +26,6 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
 
     private readonly ApiClient _api = new(address, clock);
 
-    /// <summary>TCP to another host, without TLS.</summary>
     public bool IsUnencrypted => address is { IsTcp: true, Transport: null }
         && !new Uri($"http://{address.Authority}").IsLoopback;
 

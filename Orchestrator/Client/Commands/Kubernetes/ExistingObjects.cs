@@ -30,7 +30,8 @@ internal static class ExistingObjects
             select WithKeys(names.Key, [.. names], applied.GetValueOrDefault($"{kind}/{names.Key.Name}"));
     }
 
-    /// <summary>The Secret or ConfigMap in the file's Kind/name label or, outside a stack, in its name.</summary>
+    /// <summary>Finds the Secret or ConfigMap that owns the file, from the file's Kind/name label. For a file without
+    /// that label and outside any stack, the owner is the NAME in <c>NAME.KEY</c>.</summary>
     private static ExistingObject? ObjectOf(string ns, string kind, TaskFileSpecDto file)
     {
         var stack = StackNames.Of(file.Labels);
@@ -62,7 +63,7 @@ internal static class ExistingObjects
         }
     }
 
-    /// <summary>Empty if a PersistentVolume was applied: a claim's data may then differ from its volume.</summary>
+    /// <summary>Empty if a PersistentVolume was applied: a claim's data may then not be in its own volume.</summary>
     private static IEnumerable<ExistingObject> Claims(string ns, IEnumerable<string> kindsAndNames)
     {
         var names = kindsAndNames.Select(text => text.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);

@@ -21,8 +21,7 @@ internal static class NetworkPrune
         if (!run.IsOn("--force"))
             await Confirmation.PromptAsync(
                 run, "This removes all networks that are not used by a service or container. Continue?", ct);
-        var removed = await run.Api.PruneNetworksAsync(filters, ct);
-        if (removed.NetworksDeleted is not { Count: > 0 } names)
+        if ((await run.Api.PruneNetworksAsync(filters, ct)).NetworksDeleted is not { Count: > 0 } names)
         {
             run.Error.WriteLine("Every network is in use: nothing was removed.");
             return ExitCode.Ok;

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>A stack deployment's API requests for one kind of "file" (secrets or configs) in a namespace.</summary>
+/// <summary>Builds the API requests that deploy the files of a namespace: either its secrets or its configs.</summary>
 internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, ImmutableArray<FileStep> files)
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Existing(files), StringComparer.Ordinal);
@@ -43,7 +43,7 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         };
     }
 
-    /// <summary>Services that the rotation must skip: they wait for a job, and are updated later.</summary>
+    /// <summary>The services that a rotation skips, because they wait for a job and are updated after it.</summary>
     private string? Deferred(FileStep file)
     {
         if (file.Kind != FileStepKind.Replace)
@@ -88,6 +88,6 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
         }
     }
 
-    /// <summary>A file in use is no error while services are deployed: a failed update rolls back to it.</summary>
+    /// <summary>An in-use error is tolerated if there are services: a failed update rolls back to the file.</summary>
     private bool IsStillNeeded(CliException error) => error.Code == ErrorCodes.InUse && !ns.Steps.Services.IsEmpty;
 }

@@ -1,8 +1,9 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Sends a deployment's requests one by one, if a manager is older than version 0.5 or they exceed one Raft log entry.
-/// They are derived from the files and the state, so the same command completes an interrupted deployment.
+/// Sends a deployment's requests one by one. This is the fallback if a manager is older than version 0.5, or if the
+/// requests exceed one Raft log entry. They are derived from the stack files and the cluster state, so running the
+/// command again completes an interrupted deployment.
 /// </summary>
 /// <param name="isOrderValidated">a manager has validated the requests in this order; false before version 0.4</param>
 internal sealed class StepwiseDeployment(
@@ -44,8 +45,8 @@ internal sealed class StepwiseDeployment(
 
     private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
 
-    /// <summary>The removals that wait for convergence. For Kubernetes manifests, these are secrets and configs
-    /// (files), which a failed update falls back to. For Compose, they are services that old tasks call.</summary>
+    /// <summary>The removals that wait until the services have converged. For Kubernetes manifests, these are secrets
+    /// and configs, which a rollback needs. For Compose, they are services that old tasks still call.</summary>
     private List<StackRequest> DeferredRemovalsOf(NamespaceStep ns)
     {
         var services = ns.Steps.Services;
@@ -56,7 +57,7 @@ internal sealed class StepwiseDeployment(
         var names = DeferredRemovals.Choose(
             ns.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
             [.. services.Select(step => step.Wanted)]);
-        // Only the removals at the end can wait: one that precedes a change releases something that the change needs.
+        // Only trailing removals can be deferred. A removal before another request frees something that it needs.
         var deferred = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
             .Where(request => names.Contains(request.Name)).Reverse().ToList();
         DeferredRemovals.Announce(ns.Run, deferred.Select(request => request.Name));

@@ -3,7 +3,6 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Commands.Usage;
 
-/// <summary>How much of the usage history a command reads.</summary>
 internal static class PeriodFlag
 {
     private const string Name = "--period";

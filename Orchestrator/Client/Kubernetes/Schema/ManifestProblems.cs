@@ -3,7 +3,6 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes.Schema;
 
-/// <summary>The errors and warnings of a translation, and the values that it has read.</summary>
 internal sealed class ManifestProblems
 {
     private readonly ProblemList _problems = new();

@@ -17,7 +17,6 @@ internal static class ShortForms
     public static YamlMap? Names(YamlValue value) =>
         ToMap(value, text => new YamlEntry(text.Text, text.Location, YamlText.Null(text.Location)));
 
-    /// <summary>A <c>build</c> that is a string names only the context.</summary>
     public static YamlValue Build(YamlValue value) =>
         value is YamlText ? new YamlMap([new YamlEntry("context", value.Location, value)], value.Location) : value;
 

@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>When a node pulls the image of a new task.</summary>
 public enum PullPolicy
 {
     /// <summary>Every time, because the tag may have moved, unless the local image is pinned to a digest. If the

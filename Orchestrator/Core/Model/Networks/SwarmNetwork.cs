@@ -44,7 +44,6 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>A network as its user wrote it.</summary>
 [MessagePackObject]
 public sealed record NetworkSpec
 {
@@ -66,7 +65,6 @@ public sealed record NetworkSpec
     /// <summary>Tasks have no outbound access. Published ports still reach them.</summary>
     [Key(4)] public bool Internal { get; init; }
 
-    /// <summary>Standalone containers may join the network.</summary>
     [Key(5)] public bool Attachable { get; init; }
 
     /// <summary>The network for tasks that publish ports and specify no network. At most one exists.</summary>
@@ -101,14 +99,12 @@ public sealed record AddressPool
     [Key(3)] public ImmutableSortedDictionary<string, string> Reserved { get; init; } = StringMap.Empty;
 }
 
-/// <summary>How the tasks of a service join a network.</summary>
 [MessagePackObject]
 public sealed record NetworkAttachment
 {
     /// <summary>The ID of a <see cref="SwarmNetwork"/>, or one of the <see cref="NodeNetworks"/>.</summary>
     [Key(0)] public required string Network { get; init; }
 
-    /// <summary>Additional DNS names of the service on this network.</summary>
     [Key(1)] public ImmutableArray<string> Aliases { get; init; } = [];
 
     [Key(2)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
@@ -124,7 +120,6 @@ public static class NodeNetworks
     public static bool Has(string name) => name is Host or Bridge or None;
 }
 
-/// <summary>The addresses that a task or a service has on a network.</summary>
 [MessagePackObject]
 public sealed record NetworkAddress
 {

@@ -17,7 +17,8 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>Empty in a cluster without users.</summary>
     [Key(4)] public string Author { get; init; } = "";
 
-    /// <summary>A client is still sending its changes, so it has no objects yet. Only the newest can be open.</summary>
+    /// <summary>A client is still sending changes, so no objects are recorded yet. Only the newest revision of a stack
+    /// can be open.</summary>
     [Key(5)] public bool IsOpen { get; init; }
 
     /// <summary>It was interrupted, or has failed without ever being ready.</summary>
@@ -74,7 +75,8 @@ public sealed record RecordedService
     /// <inheritdoc cref="Service.RegistryAuth"/>
     [Key(2)] public string RegistryAuth { get; init; } = "";
 
-    /// <summary>Set if a rollback skipped this run-once service: the earlier image, for its next deployment.</summary>
+    /// <summary>A rollback does not rerun a one-shot service. This is the image that it would have restored, kept for
+    /// the service's next deployment; otherwise null.</summary>
     [Key(3)] public string? RolledBackImage { get; init; }
 }
 

@@ -19,7 +19,8 @@ internal sealed class ContainerPlanner(
     ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
     IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
 {
-    /// <summary>Shared with the predecessor: Compose creates a replacement before it stops the old container.</summary>
+    /// <summary>Labels that identify the predecessor: the old container, which Compose stops only after it has created
+    /// the replacement.</summary>
     private static readonly string[] ComposeIdentity =
         ["com.docker.compose.project", "com.docker.compose.service", "com.docker.compose.container-number"];
 
@@ -53,7 +54,7 @@ internal sealed class ContainerPlanner(
         };
     }
 
-    /// <summary>Stores a planned container. The shared sequence row makes concurrent placements conflict.</summary>
+    /// <summary>Stores the container, and writes a shared sequence row so that concurrent plans conflict.</summary>
     public static Change[] Reserve(StateSnapshot state, StandaloneContainer planned) =>
     [
         Change.Create(planned),
@@ -84,7 +85,8 @@ internal sealed class ContainerPlanner(
         foreach (var volume in request.Volumes)
             if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
                 requirements.Add(requirement);
-        // Last, as it yields to all other requirements. Another node would create host paths as empty directories.
+        // Bind mounts come last, because this requirement is dropped if it conflicts with another. It keeps the
+        // container on the node that has the host paths: any other node would create them as empty directories.
         if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } hostId
             && state.Node(hostId) is { Description.RunsImages: true } host && IsEligible(host, requirements))
             requirements.Add(new Requirement([hostId],
@@ -145,7 +147,7 @@ internal sealed class ContainerPlanner(
             : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
     }
 
-    /// <summary>Requires a node with the image if no other can get it: it is on no manager and no registry.</summary>
+    /// <summary>If the image is on no manager and in no registry, requires a worker that already has it.</summary>
     private Requirement? WithImage(StateSnapshot state) =>
         NodesWhere(survey => survey.Image is not null) is { Count: > 0 } nodes
         && nodes.All(node => state.Node(node)?.Spec.Role != NodeRole.Manager
@@ -153,7 +155,7 @@ internal sealed class ContainerPlanner(
             ? new Requirement(nodes, $"image {request.Image} is only on workers; build or load it on a manager")
             : null;
 
-    /// <summary>A container runs where its data is. It never gets an empty volume because that node is down.</summary>
+    /// <summary>Requires a node with the volume's data, even one that is down, to avoid an empty volume.</summary>
     /// <returns>null when the volume does not exist yet</returns>
     private Requirement? WithVolume(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
@@ -170,12 +172,12 @@ internal sealed class ContainerPlanner(
         if (predecessor is not null && nodes.Contains(predecessor.NodeId)
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             return OnVolumeNodes(state, name, [predecessor.NodeId], others);
-        // Then the only valid copy, which is bound to its node like a local PersistentVolume.
+        // Otherwise, use the copy that binds the volume to one node, like a local PersistentVolume.
         if (current is [{ IsBound: true } bound] && MustUse(bound.NodeId))
             return OnBoundCopy(state, name, bound);
         return OnVolumeNodes(state, name, nodes, others);
 
-        // The request may exclude the node. If the node was removed, it counts only while no other has the volume.
+        // An existing node is used unless the request excludes it. A removed node is used if no other has the volume.
         bool MustUse(NodeId id) => state.Node(id) is { } owner ? IsEligible(owner, others) : nodes.Count == 1;
     }
 
@@ -186,7 +188,7 @@ internal sealed class ContainerPlanner(
         return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}{advice}");
     }
 
-    /// <summary>Requires one of the nodes. Refuses to guess between eligible nodes with separate data.</summary>
+    /// <summary>Requires one of the nodes. Throws if several eligible nodes have separate data.</summary>
     private Requirement? OnVolumeNodes(
         StateSnapshot state, string name, HashSet<NodeId> nodes, List<Requirement> others)
     {
@@ -228,7 +230,7 @@ internal sealed class ContainerPlanner(
 
     private static string Hostname(Node node) => node.Description.Hostname;
 
-    /// <summary>The request allows the node, whatever its state and free resources.</summary>
+    /// <summary>The node meets the constraints and requirements. Its state and free resources are ignored.</summary>
     private bool IsEligible(Node node, List<Requirement> requirements) =>
         ContainerPlacement.MeetsConstraints(node, request.Spec)
         && requirements.All(requirement => requirement.Nodes.Contains(node.Id));

@@ -24,7 +24,8 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         await JsonTree.RespondAsync(http, reports is [var only] ? only : Sum(reports));
     }
 
-    /// <summary>The Docker CLI prints only deleted objects, and an error would abort <c>system prune</c>.</summary>
+    /// <summary>Reports a skipped node as if it were a deleted object, because the Docker CLI prints nothing else. An
+    /// error would abort <c>system prune</c>.</summary>
     private JsonObject ReportOfSkipped(NodeEngine engine)
     {
         var line = $"nothing on {engine.Name} (WARNING: the node is unreachable; prune again when it is back)";
@@ -52,7 +53,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         if (!view.IsCluster || view.Engines.IsEmpty)
             return ([view.Local], []);
         var nodes = ListFilters.Unchecked(http)[EngineFilters.Node];
-        // The volume of a removed database counts as unused.
+        // Guard against a cluster-wide prune: the volume of a removed database counts as unused, and would be deleted.
         if (kind == "volumes" && nodes.Count == 0 && view.Engines.Length > 1 && EnginePrune.IncludesNamedVolumes(http))
             throw ApiException.Bad("named volumes are pruned only on selected nodes: add --filter node=NAME");
         var reached = await view.FilterByNode(nodes)

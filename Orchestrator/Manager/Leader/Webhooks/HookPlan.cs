@@ -3,7 +3,6 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>Why an event is sent now.</summary>
 internal enum DeliveryReason
 {
     /// <summary>The next event in order.</summary>
@@ -12,7 +11,7 @@ internal enum DeliveryReason
     /// <summary>Tests whether the receiver accepts events other than the blocking one.</summary>
     Probe,
 
-    /// <summary>A retry from the retry queue: the oldest event of an object whose events are deferred.</summary>
+    /// <summary>Retries the oldest deferred event of an object, from the retry queue.</summary>
     Aside,
 
     /// <summary>A user requested redelivery.</summary>
@@ -34,22 +33,22 @@ internal readonly record struct ProbeState(int Tries, DateTimeOffset NextTry)
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     /// <summary>
-    /// The blocking event was rejected a moment ago. Only then may a probe overtake it: otherwise the first probe after
-    /// an outage would be accepted, and the receiver would get its backlog out of order.
+    /// The receiver has just rejected the blocking event. A probe may be sent only then. Otherwise, the first probe
+    /// after an outage would be accepted, and the receiver would get its backlog out of order.
     /// </summary>
     public bool FollowsRejection { get; init; }
 
     /// <summary>The receiver sent <c>Retry-After</c>, so the blocking event is not retried early.</summary>
     public bool IsThrottled { get; init; }
 
-    /// <summary>The header is not stored, so it is assumed for the statuses that usually carry it.</summary>
+    /// <summary><c>Retry-After</c> is not stored, so a stored 429 or 503 is assumed to have had that header.</summary>
     public static ProbeState Resuming(HookProgress stored) =>
         new() { IsThrottled = stored.Blocking?.Status is 429 or 503 };
 
     public ProbeState AfterAttempt(HookSend send, HookResult result, DateTimeOffset now) => send.Reason switch
     {
         DeliveryReason.Next or DeliveryReason.Probe when result.IsAccepted => default,
-        // Without a probe to send, the blocking event itself is retried on the probes' schedule.
+        // An outage counts as a failed probe, so early retries of the blocking event follow the probe backoff.
         DeliveryReason.Next when result.IsOutage =>
             Failed(now) with { IsThrottled = result.RetryAfter > TimeSpan.Zero },
         DeliveryReason.Next => this with { FollowsRejection = true, IsThrottled = result.RetryAfter > TimeSpan.Zero },
@@ -96,10 +95,10 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>Deliveries kept in the history, per outcome.</summary>
     private const int MaxHistory = 20;
 
-    /// <summary>Objects that can be deferred. Each adds about 130 bytes to every write of the webhook.</summary>
+    /// <summary>Limits the objects in the retry queue. Each adds about 130 bytes to every webhook write.</summary>
     private const int MaxDeferred = 1000;
 
-    /// <summary>From this count on, deferred events get <see cref="ShortRetryPeriod"/>, to make room.</summary>
+    /// <summary>A retry queue of this length or more uses <see cref="ShortRetryPeriod"/>, to free up space.</summary>
     private const int ManyDeferred = MaxDeferred / 2;
 
     /// <summary>Failed attempts of the blocking event before the first probe.</summary>
@@ -112,7 +111,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
 
-    /// <summary>Events by which the stored progress may lag. Far fewer than the event log retains.</summary>
+    /// <summary>The stored cursor may lag by this many events, far fewer than the event log retains.</summary>
     private const int MaxUnsavedEvents = EventLog.Limit / 10;
 
     private static readonly TimeSpan MaxUnsavedAge = TimeSpan.FromHours(1);
@@ -171,18 +170,18 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         HookProgress progress, HookSend send, HookResult result, DateTimeOffset now, double random)
     {
         var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == DeliveryReason.Aside);
-        var blocking = IsSame(progress.Blocking, send.Event) ? progress.Blocking : null;
-        var before = isDeferred ? progress.Deferred.First(one => one.Cursor == cursor) : blocking;
+        var blocking = IsDeliveryOf(progress.Blocking, send.Event) ? progress.Blocking : null;
+        var previous = isDeferred ? progress.Deferred.First(delivery => delivery.Cursor == cursor) : blocking;
         var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
-        var attempt = RecordAttempt(before, send, result, now, retryPeriod, random);
+        var attempt = RecordAttempt(previous, send, result, now, retryPeriod, random);
         var isFinal = attempt.Outcome != HookOutcome.Waiting; // delivered, or given up
         return send.Reason switch
         {
             DeliveryReason.Again =>
                 AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
             DeliveryReason.Aside => isFinal
-                ? AddToHistory(AdvanceDeferred(progress, before!, now), attempt)
-                : progress with { Deferred = progress.Deferred.Replace(before!, attempt) },
+                ? AddToHistory(AdvanceDeferred(progress, previous!, now), attempt)
+                : progress with { Deferred = progress.Deferred.Replace(previous!, attempt) },
             DeliveryReason.Probe when !result.IsAccepted => progress,
             DeliveryReason.Probe => AddToHistory(Defer(progress, cursor, now), attempt),
             DeliveryReason.Next => isFinal
@@ -191,7 +190,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         };
     }
 
-    /// <summary>Progress is written lazily, but before the log drops events that the next leader needs.</summary>
+    /// <summary>Progress is stored lazily, but always before the log drops events that a new leader needs.</summary>
     public bool LagsTooFar(HookProgress written) => log.FirstAfter(written.Cursor) is { } first
         && (log.CountAfter(written.Cursor) > MaxUnsavedEvents || log.NewestAt - first.At > MaxUnsavedAge);
 
@@ -201,7 +200,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     private static DateTimeOffset? WakeAt(HookProgress progress, DateTimeOffset? probe) =>
         progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt).Append(probe).Min();
 
-    /// <summary>A placeholder for the events that are no longer retained.</summary>
+    /// <summary>A gap event tells the receiver that some events are no longer retained.</summary>
     private ClusterEvent GapEvent() => new()
     {
         Cursor = log.LastDropped, At = log.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
@@ -210,16 +209,16 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 
     private static bool IsGap(ClusterEvent item) => item.Type == EventMapper.Daemon;
 
-    /// <summary>A gap is matched by name, because its cursor advances while it waits.</summary>
-    private static bool IsSame(HookDelivery? before, ClusterEvent item) => before is not null
-        && (IsGap(item) ? before.Event == NameOf(item) : before.Cursor == item.Cursor);
+    /// <summary>A gap event is compared by name, because its cursor advances as the log drops more events.</summary>
+    private static bool IsDeliveryOf(HookDelivery? delivery, ClusterEvent item) => delivery is not null
+        && (IsGap(item) ? delivery.Event == NameOf(item) : delivery.Cursor == item.Cursor);
 
     private static bool IsDeferred(ImmutableArray<HookDelivery> deferred, ClusterEvent item) =>
-        deferred.Any(first => first.Subject == item.Subject);
+        deferred.Any(delivery => delivery.Subject == item.Subject);
 
     /// <summary>
-    /// Picks the first event of another object. A receiver may reject all events of one type, and those come in bursts.
-    /// So the probes alternate between the next event in order and the newest event of another type.
+    /// The candidates are the first event of each other object. A receiver may reject all events of one type, and those
+    /// come in bursts. So probes alternate between the next candidate in order and the newest one of another type.
     /// </summary>
     private ClusterEvent? ChooseProbe(HookProgress progress, int tries)
     {
@@ -228,23 +227,23 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
         if (progress.Blocking is not { } blocking || blocking.Attempts < needed
             || progress.Deferred.Length >= MaxDeferred || log.Find(blocking.Cursor) is null)
             return null;
-        var known = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
+        var seenObjects = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
             .ToHashSet(StringComparer.Ordinal);
-        var others = new List<ClusterEvent>();
+        var candidates = new List<ClusterEvent>();
         foreach (var item in log.After(blocking.Cursor))
-            if (!known.Contains(item.Subject) && matches(item) && known.Add(item.Subject))
-                others.Add(item);
-        if (others.Count == 0)
+            if (!seenObjects.Contains(item.Subject) && matches(item) && seenObjects.Add(item.Subject))
+                candidates.Add(item);
+        if (candidates.Count == 0)
             return null;
         var (round, parity) = Math.DivRem(tries, 2);
         return parity == 0
-            ? others[round % others.Count]
-            : others.FindLast(item => NameOf(item) != blocking.Event) ?? others[^1];
+            ? candidates[round % candidates.Count]
+            : candidates.FindLast(item => NameOf(item) != blocking.Event) ?? candidates[^1];
     }
 
     /// <summary>
-    /// After a successful probe, defers the blocking event and the events that the probe skipped. If the limit is
-    /// reached, the cursor stops there, and the probe's event is later sent again in order.
+    /// After a successful probe, defers the blocking event and the events that the probe skipped. If the retry queue
+    /// fills up, the cursor stops at the last event that was handled, and the probe's event is later sent again.
     /// </summary>
     private HookProgress Defer(HookProgress progress, EventCursor accepted, DateTimeOffset now)
     {
@@ -284,22 +283,22 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     }
 
     private static HookDelivery RecordAttempt(
-        HookDelivery? before, HookSend send, HookResult result, DateTimeOffset now, TimeSpan period, double random)
+        HookDelivery? previous, HookSend send, HookResult result, DateTimeOffset now, TimeSpan period, double random)
     {
-        var tries = (before?.Attempts ?? 0) + 1;
-        var first = before is { Attempts: > 0 } ? before.FirstAttempt : now;
+        var tries = (previous?.Attempts ?? 0) + 1;
+        var first = previous is { Attempts: > 0 } ? previous.FirstAttempt : now;
         var isLast = send.Reason == DeliveryReason.Again || (!IsGap(send.Event) && now - first >= period);
         var onFailure = isLast ? HookOutcome.GivenUp : HookOutcome.Waiting;
         var outcome = result.IsAccepted ? HookOutcome.Delivered : onFailure;
-        var pause = Delays.Delay(tries, random);
-        var requested = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
+        var backoff = Delays.Delay(tries, random);
+        var retryAfter = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
         return NewDelivery(send.Event) with
         {
             Outcome = outcome,
             Attempts = tries,
             FirstAttempt = first,
             LastAttempt = now,
-            NextAttempt = outcome == HookOutcome.Waiting ? now + (requested > pause ? requested : pause) : null,
+            NextAttempt = outcome == HookOutcome.Waiting ? now + (retryAfter > backoff ? retryAfter : backoff) : null,
             Status = result.Status,
             Error = result.Error,
         };

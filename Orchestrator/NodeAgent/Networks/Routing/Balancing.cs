@@ -5,7 +5,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>Builds the nftables load balancing expression that follows <c>dnat ip to</c> in a rule.</summary>
 internal static class Balancing
 {
-    /// <summary>Hash buckets for clients, one task each: few enough for a rule, enough for near-equal shares.</summary>
+    /// <summary>Clients hash to buckets, and each bucket maps to one task. This count keeps the rule small, and still
+    /// gives the tasks nearly equal shares.</summary>
     private const int Buckets = 512;
     private const int LargeBuckets = 8192;
     private const int LargeServiceTasks = 64;
@@ -14,7 +15,7 @@ internal static class Balancing
     private const string Seed = "0x736e";
 
     /// <param name="targets">addresses, each with its port when there is one; at least one</param>
-    /// <param name="node">picks the first target, or every node would send its first connection to one task</param>
+    /// <param name="node">selects the starting target, so that the nodes do not all start with the same task</param>
     internal static string RoundRobin(IReadOnlyList<string> targets, string node)
     {
         if (targets.Count == 1)
@@ -45,7 +46,7 @@ internal static class Balancing
         }
     }
 
-    /// <summary>Wraps one target in a map, because nftables accepts <c>address . port</c> only as a value.</summary>
+    /// <summary>Wraps a single target in a map: nftables accepts <c>address . port</c> only as a map value.</summary>
     internal static string OnlyEndpoint(string target) => $"numgen inc mod 1 map {{ 0 : {target} }}";
 
     /// <summary>A condition, with a trailing space, that matches a fraction of the connections or clients.</summary>

@@ -17,8 +17,7 @@ internal sealed class ConnectivityCheck(
 
     private const int Tries = 2;
 
-    /// <summary>The number of steps into which each round of the MTU search divides its range.</summary>
-    private const int Steps = 16;
+    private const int SearchSteps = 16;
 
     /// <param name="mtu">the MTU of tasks</param>
     /// <exception cref="NetworkException">the check cannot run on this host</exception>
@@ -42,13 +41,13 @@ internal sealed class ConnectivityCheck(
         ];
     }
 
-    /// <summary>Probes evenly spaced sizes at once, then searches the step above the largest that passed.</summary>
+    /// <summary>Probes evenly spaced sizes at once, then refines the range above the largest that passed.</summary>
     private async Task<Dictionary<int, int>> FindPathMtuAsync(
         ImmutableArray<int> nodes, int min, int max, CancellationToken ct)
     {
-        var step = Math.Max(1, (max - min) / Steps);
+        var step = Math.Max(1, (max - min) / SearchSteps);
         var found = await PingAsync(
-            nodes.SelectMany(node => Enumerable.Range(0, Steps + 1), (node, i) => new Echo(node, min + (i * step))),
+            nodes.SelectMany(_ => Enumerable.Range(0, SearchSteps + 1), (node, i) => new Echo(node, min + (i * step))),
             tries: 1, ct);
         if (step == 1)
             return found;
@@ -63,7 +62,7 @@ internal sealed class ConnectivityCheck(
         (await RouterPing.SendAsync(router, echoes, tries, time, ct))
         .GroupBy(echo => echo.Node).ToDictionary(node => node.Key, node => node.Max(echo => echo.Bytes));
 
-    /// <summary>Pings again. Returns the senders to the data port, recorded before the host's firewall.</summary>
+    /// <summary>Pings again, and returns the addresses whose packets arrive, even if the firewall drops them.</summary>
     private async Task<HashSet<string>> RecordSendersAsync(
         IEnumerable<RoutedNode> failed, NetworkView view, CancellationToken ct)
     {

@@ -17,7 +17,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>How long a response of unknown length may continue in an outage: it may be a normal page.</summary>
+    /// <summary>The grace period in an outage for a response of unknown length, which may be a normal page.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
     private CancellationToken _outage; // cancelled when the service's last task is about to stop, with requests queued
@@ -37,7 +37,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>The request is idempotent and has no body.</summary>
     private bool IsRepeatable { get; set; }
 
-    /// <summary>The request cannot be sent again.</summary>
+    /// <summary>Part of the request body has been consumed, so the request cannot be sent again.</summary>
     public bool HasReadBody => _body?.WasRead == true;
 
     /// <summary>The task may have received this attempt, even if it ended with a failed connection.</summary>
@@ -60,8 +60,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>The task has received the whole request, and has not begun to respond.</summary>
     public bool AwaitsResponse => exchange.Status == 0 && _body?.HasEnded != false;
 
-    /// <summary>Counts the outcome for the task's revision. A success may later change to a failure, but not back.
-    /// Retries are not counted, because they would carry the failures of one revision to the other.</summary>
+    /// <summary>Counts the outcome for the task's revision. A success may later become a failure, but not the reverse.
+    /// Retries are not counted, so that requests which failed on one revision do not affect another's counts.</summary>
     public void CountOutcome(bool hasFailed)
     {
         if (exchange.Attempts > 1 || _countedAsFailed == true || _countedAsFailed == hasFailed)
@@ -84,7 +84,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         IsGrpc = hasBody && HttpProtocol.IsHttp2(request.Protocol) && IsGrpcType(request.ContentType);
         ForwardingHeaders.RemoveForged(exchange);
 
-        // HttpClient silently repeats a request without content if its connection closes.
+        // HttpClient silently retries a request without content if its connection closes. A length of 0 prevents that.
         if (hasBody)
             request.Body = _body = new TimedRequestBody(request.Body, Deadline);
         else if (!isIdempotent && !HttpMethods.IsConnect(method))
@@ -122,7 +122,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     }
 
     /// <param name="wasSent">the task may have received the request</param>
-    /// <param name="status">the task's, or the proxy's if the task has sent none</param>
+    /// <param name="status">the task's response status, or the proxy's own if the task has not responded</param>
     /// <returns>the task for a retry, or null if there must be none</returns>
     public Backend? ChooseRetry(bool wasSent, int status)
     {
@@ -133,7 +133,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         var upstream = exchange.Upstream!;
         // A request that seems to crash tasks is retried only once, and only if a healthy task would remain.
         var isExhausted = exchange.Attempts > upstream.Service.Http.Policy.Retries || SuspectedCrashes > 1;
-        // One error must not move a sticky session, which another task does not have.
+        // A sticky session stays on its task after an error, because no other task has the session's state.
         var cannotResend = HasReadBody || (wasSent && (!IsRepeatable || _isSticky));
         if (isExhausted || cannotResend)
             return null;
@@ -155,7 +155,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         var copied = base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken);
         ForwardingHeaders.Add(exchange, proxyRequest.Headers);
 
-        // Kestrel sends the 100 response. HttpClient would repeat the request if its connection closed before one.
+        // Kestrel sends 100 Continue. With Expect, HttpClient would retry if the connection closed before that status.
         if (_body is not null)
             proxyRequest.Headers.Remove("Expect");
         proxyRequest.RequestUri = new Uri(destinationPrefix + exchange.ForwardedTarget, Verbatim);
@@ -169,7 +169,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         Deadline.Stop();
         if (proxyResponse is null)
             return false;
-        _message = null; // an idle connection would retain the headers
+        _message = null; // otherwise, an idle client connection would keep the request's headers in memory
         if (exchange is { Backend.HasServedPlainHttp: false, Route.Policy.UsesBackendTls: false })
             exchange.Backend.HasServedPlainHttp = true;
         var status = (int)proxyResponse.StatusCode;
@@ -194,11 +194,11 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
         LimitStreamInOutage(response, status, isStream);
 
-        // The circuit breaker closes now, because its trial request may be a stream that lasts for hours.
+        // Close the circuit breaker as soon as headers arrive, because the trial request may stream for hours.
         if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
             exchange.Backend.Breaker.RecordSuccess();
         if (isStream)
-            await response.Body.FlushAsync(cancellationToken); // the headers would wait for the first byte
+            await response.Body.FlushAsync(cancellationToken); // sends the headers before the first byte of the body
         return mayHaveBody;
     }
 
@@ -213,7 +213,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private void AdjustHeaders(HttpResponseMessage proxyResponse, HttpResponse response, bool mayHaveBody)
     {
-        // YARP drops this header, but the application decides on it.
+        // YARP drops the HSTS header, so restore the value that the application sent.
         if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
             response.Headers.StrictTransportSecurity = security.ToString();
         if (!mayHaveBody)
@@ -234,7 +234,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         type?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
         && type.AsSpan("application/grpc".Length) is [] or ['+' or ';', ..];
 
-    /// <summary>Kestrel refuses a repeated length, which browsers accept if the values are equal.</summary>
+    /// <summary>Kestrel rejects duplicate Content-Length headers, but browsers accept them if they are equal.</summary>
     private static void MergeEqualLengths(HttpContentHeaders headers)
     {
         if (headers.NonValidated.TryGetValues("Content-Length", out var lengths) && lengths.Count > 1
@@ -250,7 +250,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         && !HttpMethods.IsHead(response.HttpContext.Request.Method)
         && !HttpMethods.IsConnect(response.HttpContext.Request.Method);
 
-    /// <returns>whether there is a status; in the headers, that means a response without a body</returns>
+    /// <returns>whether grpc-status is present. In the response headers, it means that no body follows.</returns>
     private bool ReadGrpcStatus(HttpHeaders headers)
     {
         if (!headers.NonValidated.TryGetValues(GrpcStatus, out var values))
