@@ -99,7 +99,6 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         return saved?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
     }
 
-    /// <summary>Names the origin of the host list, for errors.</summary>
     private string SourceOf(string name, ClusterContext? saved, string? hosts)
     {
         if (options.Host is not null)

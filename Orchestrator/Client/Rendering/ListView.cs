@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Client.Rendering;
 
 /// <summary>Prints rows as a table, as JSON lines, or through a template.</summary>
-/// <param name="columns">all available columns</param>
 /// <param name="shown">the fields of the default table, in order</param>
 public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<string> shown)
 {
@@ -45,9 +44,8 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows, string format)
     {
         var template = FormatOption.Parse(format);
-        var headers = ToJson(column => column.Header);
         var table = new TextTable();
-        table.Add(FormatOption.Render(template, format, headers, _schema).Split('\t'));
+        table.Add(FormatOption.Render(template, format, ToJson(column => column.Header), _schema).Split('\t'));
         foreach (var row in rows)
             table.Add(FormatOption.Render(template, format, ToJson(column => column.Value(row)), _schema).Split('\t'));
         table.WriteListTo(output);

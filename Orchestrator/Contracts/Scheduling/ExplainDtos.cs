@@ -26,7 +26,7 @@ public sealed record ServiceExplanationDto
 
     public int FailingTasks { get; set; }
 
-    /// <summary>The first tasks that get no connections because of an error; null when there is none.</summary>
+    /// <summary>The first few tasks that an error keeps out of load balancing; null if there are none.</summary>
     public IReadOnlyList<UnreadyTaskDto>? Unready { get; set; }
 
     public int UnreadyTasks { get; set; }
@@ -66,7 +66,7 @@ public sealed record FailingTaskDto
 
     public string? Err { get; set; }
 
-    /// <summary>The earliest start of the replacement, possibly past; null if there is no automatic restart.</summary>
+    /// <summary>When the replacement may start, possibly in the past; null without an automatic restart.</summary>
     public DateTimeOffset? Again { get; set; }
 }
 
@@ -182,7 +182,7 @@ public sealed record PlacementPlanDto
 
     public IReadOnlyList<PlannedNodeDto> Nodes { get; set; } = [];
 
-    /// <summary>For the first task that fits nowhere once the others are placed; if all fit, for the first.</summary>
+    /// <summary>The decision for the first task that cannot be placed, or for the first task if all fit.</summary>
     public PlacementDecisionDto Next { get; set; } = new();
 
     /// <summary>The immediate preemptions, one entry per otherwise unschedulable task; null if none.</summary>
@@ -309,7 +309,7 @@ public sealed record NodeScoreDto
 /// <summary>The score by which the usage strategy ranks a node, and its inputs.</summary>
 public sealed record LoadScoreDto
 {
-    /// <summary>With the task, the weights, and the penalty for the service's replicas on the node.</summary>
+    /// <summary>Includes the new task, the weights, and the penalty for the service's replicas on the node.</summary>
     public double Percent { get; set; }
 
     /// <summary>Predicted without the task, as are memory and network.</summary>

@@ -6,11 +6,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A copy is a named
-/// volume on one node; a stale copy has been replaced by another. Its lineage is the ID of its data, which survives a
-/// move or restore, but not a reset or failover. Pure.
-/// </summary>
+/// <summary>Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A copy is
+/// the data of a named volume on one node, and is stale once another copy has replaced it. <see cref="Volume.Lineage"/>
+/// identifies the data: a move or restore keeps it, and a reset or failover changes it. Pure.</summary>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -27,8 +25,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
     public IEnumerable<List<Volume>> RestoreGroups(DateTimeOffset now)
     {
-        // A locked (Hold) copy is stale while a database dump is loaded into its replacement. Such a copy comes last,
-        // because its task may wait for a volume that is not yet restored.
+        // While a database dump is being loaded into a new copy, the previous copy is stale and locked. It is included,
+        // but sorted last, because the loading task may be waiting for a volume that is not restored yet.
         var remaining = Copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
@@ -78,7 +76,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         $"volume {copy.DisplayName} was reset or has failed over, and keeps its current data. To return to its "
         + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
 
-    /// <summary>A restore is loading its replacement, or a service that is not global lacks a ready task.</summary>
+    /// <summary>Whether a service is down without this copy: either a dump is being loaded into the copy's replacement,
+    /// or a service that mounts the copy, and is not global, has no ready task.</summary>
     public bool IsNeeded(Volume copy) =>
         copy.IsStale || _users.UsersOf(copy).Any(user => user.PinnedNode is null && !HasServingTask(user.ServiceId));
 

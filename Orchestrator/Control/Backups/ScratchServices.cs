@@ -6,7 +6,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The temporary service that loads a database dump into a volume that no service mounts. Pure.</summary>
-/// <remarks>A clone of the backed-up service that has no network and writes none of its data. ID: the run's.</remarks>
+/// <remarks>The service is a clone of the backed-up service, but has no network and cannot write to the original's
+/// data. Its ID is that of the restore's <see cref="BackupRun"/>.</remarks>
 internal static class ScratchServices
 {
     /// <returns>null if no task writes to the volume</returns>
@@ -50,7 +51,8 @@ internal static class ScratchServices
     public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
         run.UsesScratchService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
 
-    /// <summary>Compose files often omit <c>:ro</c> on these. A wrong guess only fails the service's start.</summary>
+    /// <summary>Detects configuration mounts, on which Compose files often omit <c>:ro</c>. They are mounted read-only,
+    /// so a wrong guess can only make the temporary service fail to start.</summary>
     private static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
         && (Path.HasExtension(mount.Target)
             || mount.Target.Split('/') is ["", "etc" or "docker-entrypoint-initdb.d", ..]);

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>Starts, ends and expires a job's runs, like a CronJob's Jobs. A run is open until it ends. Pure.</summary>
+/// <summary>Starts, ends and expires the runs of a job, as a CronJob does with its Jobs. Pure.</summary>
 public static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>
@@ -29,7 +29,7 @@ public static class JobRuns
     }
 
     /// <summary>Reruns a job on a forced update, or if it has no schedule and its task template changes.</summary>
-    /// <remarks>Active runs adopt all other changes.</remarks>
+    /// <remarks>After any other change, the active runs continue with the new spec.</remarks>
     /// <param name="old">the service before the change</param>
     /// <param name="template">the new template revision</param>
     public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong template, DateTimeOffset now)
@@ -54,7 +54,7 @@ public static class JobRuns
         return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), template, now, dueAt: null);
     }
 
-    /// <summary>Ignores probes and versions of secrets and configs: they are no reason to rerun a job.</summary>
+    /// <summary>Ignores changes to probes and to secret or config versions, which must not rerun a job.</summary>
     private static bool HaveSameWork(ServiceSpec old, ServiceSpec spec) =>
         TemplateIdentity.AreEquivalent(Comparable(old), Comparable(spec));
 
@@ -96,7 +96,7 @@ public static class JobRuns
         ServiceOptions.TimeToLive.Of(spec) is { } time && !job.Runs.Any(run => run.IsOpen)
         && job.Newest is { EndedAt: { } end } && !ScheduleWakeIfFuture(plan, end + time);
 
-    /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it blocks.</summary>
+    /// <summary>Keeps a job while a deployment needs its outcome, or while its failure blocks an update.</summary>
     private static bool IsStillNeeded(TaskPlan plan, Service job)
     {
         if (DeploymentLifecycle.IsAwaited(plan.State, job))

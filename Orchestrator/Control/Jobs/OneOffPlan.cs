@@ -56,8 +56,8 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
         .Where(task => state.SpecOf(task).Name != Spec.Name);
 
-    /// <summary>Data that no task writes is reserved for the job. If a database or an exclusive (single-writer) service
-    /// is involved, shared data is mounted read-only. Other shared data only causes a warning.</summary>
+    /// <summary>If no task writes to the job's data, the job locks it. Data that a task writes to is mounted read-only
+    /// if a database or a single-writer service is involved, and otherwise only causes a warning.</summary>
     private static OneOffPlan WithSharedData(StateSnapshot state, ServiceSpec spec, Service source, DateTimeOffset now)
     {
         var data = WritableDataOf(spec).ToList();
@@ -120,7 +120,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             : labels;
     }
 
-    /// <summary>Drops the host name, which is a DNS name, and the labels, by which Traefik would route.</summary>
+    /// <summary>Drops the host name and the labels, so that neither DNS nor Traefik sends traffic to the job.</summary>
     private static ContainerSpec ContainerOf(Service source, ServiceTask? sourceTask)
     {
         var context = new TemplateContext

@@ -4,11 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>
-/// A hold reserves a node for a large pending task (like <c>nominatedNodeName</c>, but evicting nothing), so that small
-/// tasks cannot starve it by taking the capacity that finishing jobs free there. Each namespace (a queue, as in Kueue)
-/// has at most one hold. A <see cref="Claimant"/> is a group of identical pending tasks that fit on no node.
-/// </summary>
+/// <summary>A hold reserves a node for a large pending task, so that small tasks cannot starve it by taking the
+/// capacity that finishing jobs free there. It resembles <c>nominatedNodeName</c>, but evicts nothing. Each namespace
+/// is a queue, as in Kueue, and has at most one hold. A <see cref="Claimant"/> is a group of identical unschedulable
+/// tasks.</summary>
 internal sealed class NodeHolds
 {
     private static readonly TimeSpan PendingTimeBeforeHold = TimeSpan.FromMinutes(1);
@@ -22,7 +21,7 @@ internal sealed class NodeHolds
 
     private readonly SchedulingRun _schedulingRun;
 
-    /// <summary>By namespace: the task whose hold is in force.</summary>
+    /// <summary>For each namespace, the task that has its active reservation.</summary>
     private readonly Dictionary<string, TaskId> _holders = new(StringComparer.Ordinal);
 
     private readonly HashSet<string> _inCooldown = new(StringComparer.Ordinal);
@@ -46,7 +45,7 @@ internal sealed class NodeHolds
     public bool IsHolding(ServiceTask task) => task.Nomination is { IsHold: true }
         && _holders.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
 
-    /// <summary>An expired hold stays on its task during the cooldown, so that the next leader knows of it.</summary>
+    /// <summary>An expired hold stays on its task during the cooldown, so that a new leader also enforces it.</summary>
     private Nomination? ExpiredHoldOf(ServiceTask task)
     {
         if (task.Nomination is not { IsHold: true } hold)
@@ -84,7 +83,7 @@ internal sealed class NodeHolds
 
     public bool IsHeld(Candidate node) => _heldNodes.Exists(held => held.Node == node);
 
-    /// <summary>Whether one of these tasks would fit on a node if it were not held.</summary>
+    /// <summary>Whether one of the pending tasks would fit on a reserved node without the reservation.</summary>
     public bool Blocks(Claimant claimant) => _heldNodes.Exists(held => claimant.LacksOnlyResources(held.Node)
         && Preemptions.FitsWith(held.Node.Usage.With(held.Spec, held.Grant, -1), claimant.Group, held.Node));
 

@@ -1,10 +1,9 @@
 namespace Orchestrator.Control.Queues;
 
-/// <summary>
-/// A namespace's queue under weighted dominant resource fairness (DRF), as in Kueue, including the tasks admitted in
-/// this scheduling pass. A level is a weighted share of a resource: amount / (capacity × weight). That is one division
-/// of whole numbers, so equal fractions compare as equal. A queue above its guarantee (nominal quota) is borrowing.
-/// </summary>
+/// <summary>A namespace's queue under weighted dominant resource fairness (DRF), as in Kueue. It includes the tasks
+/// admitted in this scheduling pass. A queue above its guarantee (nominal quota) is borrowing. A <c>Level</c> is the
+/// weighted share amount / (capacity × weight), computed in one division so that equal fractions compare as
+/// equal.</summary>
 /// <param name="ns">the namespace in its stored form</param>
 internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
 {
@@ -19,26 +18,26 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
 
     public int Weight => settings.Weight ?? QueueSettings.DefaultWeight;
 
-    /// <summary>The dominant share: the highest level of any resource.</summary>
+    /// <summary>The dominant share: the highest weighted share of any resource.</summary>
     public double Level { get; private set; }
 
-    /// <summary>It holds resources, or has a waiting task that reserves some.</summary>
+    /// <summary>The queue has allocated resources, or has a pending task that requests some.</summary>
     public bool IsActive { get; set; }
 
     public IEnumerable<string> Resources => _allocated.Keys.Union(_guaranteed.Keys);
 
-    /// <summary>Includes stopping tasks, so that a long grace period gains a queue nothing.</summary>
+    /// <summary>Includes stopping tasks, so that a long grace period gives a queue no extra capacity.</summary>
     public double Allocated(string resource) => _allocated.GetValueOrDefault(resource);
 
     public double Guaranteed(string resource) => _guaranteed.GetValueOrDefault(resource);
 
     public void Guarantee(string resource, long amount) => _guaranteed[resource] = amount;
 
-    /// <summary>Once per resource, before any other use.</summary>
+    /// <summary>Sets the initial allocation. Call it once per resource, before any other use.</summary>
     public void Load(string resource, double held, double stopping)
     {
         (_allocated[resource], _retained[resource]) = (held, held - stopping);
-        Level = Math.Max(Level, LevelOf(resource, held));
+        Level = Math.Max(Level, ShareOf(resource, held));
         IsActive = true;
     }
 
@@ -60,11 +59,11 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     {
         var level = Level;
         foreach (var (resource, amount) in demand)
-            level = Math.Max(level, LevelOf(resource, Allocated(resource) + (amount * tasks)));
+            level = Math.Max(level, ShareOf(resource, Allocated(resource) + (amount * tasks)));
         return level;
     }
 
-    /// <summary>The queue's rank for its next task, once it has been given <paramref name="earlier"/> more.</summary>
+    /// <summary>The rank of the queue's next task, assuming that <paramref name="earlier"/> tasks precede it.</summary>
     public QueueRank RankFor(ImmutableArray<Demand> demand, int earlier)
     {
         var guaranteeUsed = 0.0;
@@ -84,24 +83,25 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public bool FitsGuarantee(ImmutableArray<Demand> demand) =>
         demand.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
 
-    /// <summary>Whether other queues may preempt it: in some resource it exceeds its guarantee and the level.</summary>
+    /// <summary>Whether other queues may preempt its tasks: for some resource, it exceeds both its guarantee and the
+    /// given weighted share.</summary>
     public bool HasSurplus(double level) => !settings.IsProtected
-        && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && LevelOf(pair.Key, pair.Value) > level);
+        && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && ShareOf(pair.Key, pair.Value) > level);
 
-    /// <summary>Whether the queue keeps its guarantee and the level in this resource after losing the amount.</summary>
+    /// <summary>Whether the queue keeps its guarantee and the given weighted share after losing the amount.</summary>
     public bool CanSpare(string resource, double amount, double level)
     {
         var remaining = _retained.GetValueOrDefault(resource) - amount;
-        return remaining >= Guaranteed(resource) && LevelOf(resource, remaining) >= level;
+        return remaining >= Guaranteed(resource) && ShareOf(resource, remaining) >= level;
     }
 
-    public double RetainedLevel() => _retained.Select(pair => LevelOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
+    public double RetainedLevel() => _retained.Select(pair => ShareOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
 
-    private double LevelOf(string resource, double amount) =>
+    private double ShareOf(string resource, double amount) =>
         capacity.TryGetValue(resource, out var total) && total > 0 ? amount / ((double)total * Weight) : 0;
 }
 
-/// <summary>Decides which queue admits a task next: the lowest.</summary>
+/// <summary>The queue with the lowest rank admits a task next.</summary>
 /// <param name="Level">if borrowing, the dominant share; else the fraction of the guarantee that is used</param>
 internal readonly record struct QueueRank(bool IsBorrowing, double Level) : IComparable<QueueRank>
 {

@@ -12,7 +12,7 @@ internal sealed class LocalHandovers(TaskPlan plan)
     private ILookup<TaskSlot, ServiceTask> Unfinished => field ??=
         plan.Tasks.Where(task => !task.Status.State.IsTerminal()).ToLookup(task => task.SlotKey);
 
-    /// <summary>The node has already started the task, so its desired state must follow regardless.</summary>
+    /// <summary>The node has already started the task, so its desired state must be updated to match.</summary>
     public static bool HasStarted(ServiceTask task) =>
         task is { StartsAfter: not null, Status.State: TaskState.Starting or TaskState.Running };
 

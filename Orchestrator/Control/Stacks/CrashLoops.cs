@@ -3,10 +3,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// Decides when a service that keeps crashing fails its deployment. Many programs crash until their database accepts
-/// connections, so only a run that began after the other services had started is evidence. Pure.
-/// </summary>
+/// <summary>Decides when a service that keeps crashing fails its deployment. Many programs crash until their database
+/// accepts connections, so a crash loop counts only if its last run began after the other services were ready.
+/// Pure.</summary>
 /// <param name="services">all services that the deployment waits for</param>
 /// <param name="since">the start of the deployment</param>
 internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset since)
@@ -14,7 +13,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
     /// <summary>A program without a health check counts as running while it still initializes its data.</summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
 
-    /// <summary>The warm-up of a declared dependency is longer: its start is the likely cause of the crashes.</summary>
+    /// <summary>A declared dependency gets a longer warm-up, because its startup probably causes the crashes.</summary>
     private static readonly TimeSpan DependencyWarmUp = TimeSpan.FromSeconds(90);
 
     /// <returns>null if no slot of the service has an unrecovered crash</returns>
@@ -48,8 +47,9 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
     private static bool HasRetryLimit(ServiceSpec spec) => spec.Mode.IsJob
         && (ServiceOptions.BackoffLimit.Of(spec) is not null || spec.Template.Restart?.MaxAttempts > 0);
 
-    /// <summary>Ignores crashed tasks and tasks that may not start yet: they may need the crashing service.</summary>
-    /// <returns>when its last task warms up or exits; MaxValue if not yet known; null if no task counts</returns>
+    /// <summary>When the other service is ready: all of its tasks have warmed up or exited. Tasks that have crashed or
+    /// may not start yet are ignored, because they may depend on the crashing service.</summary>
+    /// <returns>MaxValue if the time is not known yet; null if all tasks are ignored</returns>
     private DateTimeOffset? ReadyAt(ServiceRollout other, ServiceSpec crashing)
     {
         if (ServiceOptions.Schedule.IsSet(other.Service.Spec))

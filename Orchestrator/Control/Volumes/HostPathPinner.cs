@@ -5,15 +5,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Pins the services of one deployment to the nodes that have their project paths (relative bind mounts), like node
-/// affinity. Services that share data form a group. Each keeps its stored pin if it can; otherwise it joins the first
-/// allowed node that has its data or its group's, or else gets a new node. A pin is only a guess until it is confirmed:
-/// a task has run on the node, or a user has chosen it. Pure; use one instance per decision.
-/// </summary>
+/// <summary>Pins the services of one deployment to the nodes that have their relative bind mounts, like a required node
+/// affinity. Services that share data form a group. A service keeps its stored pin if possible. Otherwise it is pinned
+/// to the first eligible node that has its own data or its group's data, or else to a newly chosen node. A pin is
+/// tentative until a task has run on the node or a user has chosen the node. Pure; use one instance per
+/// decision.</summary>
 /// <param name="state">the view of the stack's namespace</param>
-/// <param name="origin">the node that has the project folder, or is most likely to</param>
-/// <param name="isLocal">the client has seen the folder on that node</param>
+/// <param name="origin">the node that has the project folder, or is most likely to have it</param>
+/// <param name="isLocal">the client runs on that node, so the folder is known to be there</param>
 public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
 {
     private const int MaxAlternatives = 20;
@@ -25,7 +24,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     public IEnumerable<PlacementRecord> Records => _records.Values;
 
-    /// <summary>A new service that mounts a pinned path by its absolute name runs where that path is.</summary>
+    /// <summary>Copies an existing pin to a new service that mounts the pinned path by its absolute name.</summary>
     public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
     {
         if (state.Placements.IsEmpty || !HostPathPins.HostPathsOf(spec).Any()
@@ -64,7 +63,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private bool IsNew(ServicePaths service) => state.ServiceNamed(service.Spec.Name) is null;
 
-    /// <summary>True also if the pin's node was removed: the service then waits for its data.</summary>
+    /// <summary>Also true if the pin's node was removed. The service then waits for its data.</summary>
     private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
         state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, service.Spec);
 
@@ -75,12 +74,13 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             return false;
         var exists = !IsNew(service);
         var hasSamePath = pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(p => p.Name == old.Name));
-        // A confirmed pin also passes to a recreated service with the same paths. A guess must still fit the spec.
+        // A confirmed pin also applies to a recreated service with the same paths. A tentative pin is kept only if the
+        // service exists and its spec still allows the node.
         var isKept = pin.IsConfirmed ? exists || hasSamePath : exists && MayRunOn(pin, service, state);
         if (!isKept)
             return false;
         var earlier = pin.Paths.ExceptBy(service.Paths.Select(path => path.Source), path => path.Source);
-        Put(service, pin with { Paths = [.. service.Paths, .. earlier.Take(MaxEarlierPaths)] });
+        RecordPin(service, pin with { Paths = [.. service.Paths, .. earlier.Take(MaxEarlierPaths)] });
         return true;
     }
 
@@ -108,25 +108,25 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private void ChoosePin(ServicePaths service, List<ServicePaths> group)
     {
-        // A service that has dropped its paths keeps their record, in case it mounts them again.
+        // A service that no longer mounts any path keeps its confirmed pin, in case it mounts the paths again.
         if (service.Paths.IsEmpty && HostPathPins.StoredFor(state, service.Spec) is { IsConfirmed: true })
             return;
         var atOrigin = PinTo(origin) with { Paths = service.Paths };
         // Services that share written data with this one come before those that only read the same paths.
         var sharers = RecordsWithSamePaths(service).OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!))
             .ToList();
-        // By preference: the node of its own data, of services with the same paths, of its group, of its group's data.
-        var candidates = NodesWithDataOf(service).Select(PinTo)
-            .Concat(sharers.Select(row => row.Pin!))
-            .Concat(group.Select(other => _records.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>())
-            .Concat(group.SelectMany(NodesWithDataOf).Select(PinTo));
+        var withOwnData = NodesWithDataOf(service).Select(PinTo);
+        var withSamePaths = sharers.Select(row => row.Pin!);
+        var ofGroup = group.Select(other => _records.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>();
+        var withGroupData = group.SelectMany(NodesWithDataOf).Select(PinTo);
+        var candidates = withOwnData.Concat(withSamePaths).Concat(ofGroup).Concat(withGroupData); // best first
         var pin = candidates.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
-        Put(service, pin with { Paths = service.Paths });
+        RecordPin(service, pin with { Paths = service.Paths });
         if (!service.Paths.IsEmpty)
             AddWarnings(service, pin, sharers.FindAll(row => HostPathPins.ShareData(atOrigin, row.Pin!)));
     }
 
-    /// <summary>This decision's records override stored ones. The guessed pins of removed services are void.</summary>
+    /// <summary>New records override stored ones. The tentative pins of removed services are ignored.</summary>
     private IEnumerable<PlacementRecord> RecordsWithSamePaths(ServicePaths service)
     {
         var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
@@ -157,7 +157,8 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             : EligibleNodesOriginFirst([service]);
         if (nodes.Count == 0)
             return PinTo(origin);
-        // Project paths are expected on the origin. Absolute paths have no Name: rank by content, then by fewest tasks.
+        // Relative paths are expected on the origin node. If all paths are absolute (their Name is empty), prefer the
+        // nodes where they have content, then the nodes with the fewest tasks.
         if (group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
             nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
         else if (isLocal && nodes[0].Id == origin.Id)
@@ -193,6 +194,6 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
 
-    private void Put(ServicePaths service, HostPathPin pin) =>
+    private void RecordPin(ServicePaths service, HostPathPin pin) =>
         _records[service.Key] = PlacementRecords.RowOf(state, service.Spec, now) with { Pin = pin };
 }

@@ -2,32 +2,33 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>Prepares a plugin's text for logs and errors: one short line without secret settings. Pure.</summary>
+/// <summary>Redacts secret settings from a plugin's text, and truncates it to one short line that is suitable for logs
+/// and error messages. Pure.</summary>
 public sealed class PluginRedaction(PluginManifest manifest, PluginRecord record)
 {
-    /// <summary>Long secrets are matched in pieces, so that one is also found in a line that was cut.</summary>
-    private const int PieceLength = 128;
+    /// <summary>Long secrets are matched in chunks, so that they are also redacted in truncated output.</summary>
+    private const int ChunkLength = 128;
 
-    /// <summary>A shorter part of a secret would match ordinary text.</summary>
-    private const int MinPieceLength = 4;
+    /// <summary>A shorter chunk would match ordinary text.</summary>
+    private const int MinChunkLength = 4;
 
-    private readonly string[] _pieces =
+    private readonly string[] _secretChunks =
     [
         .. from setting in record.Settings
            where PluginSettings.IsSecret(manifest, record, setting.Key)
            from line in setting.Value.Split('\n', StringSplitOptions.TrimEntries)
-           from piece in line.Chunk(PieceLength)
-           where piece.Length >= Math.Min(MinPieceLength, setting.Value.Trim().Length)
-           orderby piece.Length descending
-           select new string(piece),
+           from chunk in line.Chunk(ChunkLength)
+           where chunk.Length >= Math.Min(MinChunkLength, setting.Value.Trim().Length)
+           orderby chunk.Length descending
+           select new string(chunk),
     ];
 
-    /// <param name="isTruncated">the text may end within a secret</param>
+    /// <param name="isTruncated">the text may end within a secret, so its last chunk is dropped</param>
     public string Redact(string text, int maxLength, bool isTruncated = false)
     {
-        foreach (var piece in _pieces)
-            text = text.Replace(piece, "***", StringComparison.Ordinal);
-        var length = Math.Clamp(text.Length - (isTruncated ? PieceLength : 0), 0, maxLength);
+        foreach (var chunk in _secretChunks)
+            text = text.Replace(chunk, "***", StringComparison.Ordinal);
+        var length = Math.Clamp(text.Length - (isTruncated ? ChunkLength : 0), 0, maxLength);
         return string.Concat(text.Take(length).Select(c => char.IsControl(c) ? ' ' : c)).TrimEnd()
             + (length < text.Length ? "…" : "");
     }

@@ -9,7 +9,6 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Manages the local-scope networks of this host's Docker engine.</summary>
 internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : ILocalNetworks, IDisposable
 {
     private const string Local = "local";

@@ -8,12 +8,13 @@ using Orchestrator.Manager.Api.WebUi;
 namespace Orchestrator.Executable.WebUi;
 
 /// <summary>Authenticates requests for static files, which carry no bearer token.</summary>
-/// <remarks>Browsers send a cookie to every port of a host, so it reveals no token and unlocks no data.</remarks>
+/// <remarks>Browsers send a cookie to every port of a host, so this cookie must not contain a token or grant access to
+/// any data.</remarks>
 internal static class FileCookie
 {
     private const string Name = "swarmnet-page";
 
-    /// <summary>Replaces the token ID in a user's cookie, and is followed by the expiry in Unix seconds.</summary>
+    /// <summary>A user's cookie has this prefix and the expiry in Unix seconds, instead of a token ID.</summary>
     private const string UserPrefix = "until-";
 
     public static void Set(HttpContext http, WebUiToken token, string basePath) =>
@@ -27,11 +28,11 @@ internal static class FileCookie
     }
 
     public static bool IsValid(HttpContext http, ApiContext api) =>
-        http.Request.Cookies[Name]?.Split('.') is [var id, var key] && ExpectedSignature(api, id) is { } expected
-        && CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(key), Encoding.ASCII.GetBytes(expected));
+        http.Request.Cookies[Name]?.Split('.') is [var id, var actual] && ExpectedSignature(api, id) is { } expected
+        && CryptographicOperations.FixedTimeEquals(Encoding.ASCII.GetBytes(actual), Encoding.ASCII.GetBytes(expected));
 
-    private static void Set(HttpContext http, string id, string key, DateTimeOffset expiresAt, string basePath) =>
-        http.Response.Cookies.Append(Name, $"{id}.{key}", new CookieOptions
+    private static void Set(HttpContext http, string id, string signature, DateTimeOffset expiresAt, string basePath) =>
+        http.Response.Cookies.Append(Name, $"{id}.{signature}", new CookieOptions
         {
             HttpOnly = true,
             SameSite = SameSiteMode.Strict,

@@ -27,14 +27,14 @@ internal static class PortDetector
     /// <summary>Programs open their ports one by one, so a set of ports must be stable for this long.</summary>
     private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>Scans end this long after the first open port, so a later one, like a debugger's, is ignored.</summary>
+    /// <summary>Scanning ends this long after the first port opens, to ignore late ports like a debugger's.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a task that is not a replacement waits for its port before it counts as running.</summary>
     private static readonly TimeSpan MaxPortWait = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Whether scans continue: no port was found yet, or the watch time has not ended.</summary>
     public static bool IsScanning(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
@@ -82,15 +82,15 @@ internal static class PortDetector
     {
         if (!IsScanning(task) || seen.Container.Pid == 0)
             return null;
-        var pause = task.Scan switch
+        var interval = task.Scan switch
         {
             null => TimeSpan.FromTicks( // no port yet: backs off to a tenth of the container's age
-                Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinPause.Ticks, MaxPause.Ticks)),
-            { ChangedAt: null } => MaxPause, // the ports are stable
+                Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinInterval.Ticks, MaxInterval.Ticks)),
+            { ChangedAt: null } => MaxInterval, // the ports are stable
             _ => StableTime,
         };
-        return seen.ProbedAt is { } last && last <= now && now < last + pause
-            ? new Step.Wait(last + pause) { IsWatching = true }
+        return seen.ProbedAt is { } last && last <= now && now < last + interval
+            ? new Step.Wait(last + interval) { IsWatching = true }
             : new ScanPorts(seen.Container, now);
     }
 
@@ -107,7 +107,7 @@ internal static class PortDetector
             view.Seen is InspectResult.Seen seen ? seen with { ProbedAt = at } : view.Seen);
     }
 
-    /// <summary>An empty result is no change: a program that restarts its server has no port for a moment.</summary>
+    /// <summary>Ignores an empty result, because a program that restarts its server briefly has no open port.</summary>
     private static PortScan? Debounce(PortScan? before, ImmutableArray<int> ports, DateTimeOffset at) => before switch
     {
         null => ports.IsEmpty ? null : new() { Listening = ports, ChangedAt = at, WatchUntil = at + WatchTime },

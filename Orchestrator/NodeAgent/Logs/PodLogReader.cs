@@ -7,10 +7,11 @@ namespace Orchestrator.NodeAgent.Logs;
 /// <summary>Reads the log of one of a task's containers, and follows it through its restarts.</summary>
 internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
 {
-    /// <summary>Polls only while a followed container is not running. A check needs no runtime call.</summary>
+    /// <summary>How often to check whether a stopped container runs again. This needs no runtime call.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A runtime ends the log of an unstarted container at once, and init containers can take long.</summary>
+    /// <summary>Waits for the main container to start, which init containers can delay for long. Until then, the
+    /// runtime would end its log stream immediately.</summary>
     public async Task WaitForMainAsync(TaskId task, CancellationToken ct)
     {
         while (runners.Find(task)?.View is { } view && !view.Task.Status.State.IsTerminal()
@@ -41,7 +42,7 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
         return found;
     }
 
-    /// <summary>Follows the main container if it is stopped for a time, as for a backup, or is restarted.</summary>
+    /// <summary>Follows the main container across restarts and temporary stops, such as for a backup.</summary>
     public async Task ReadMainAsync(
         ContainerObservation container, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {

@@ -4,8 +4,8 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Writes the entries of a bundle (an archive of a client's uploaded files) below a directory, without
-/// following links. The Try methods run beside tasks, and use file leases (<c>fcntl</c>) to skip open files.</summary>
+/// <summary>Extracts a bundle (an archive of a client's uploaded files) into a directory, without following links. The
+/// Try methods are for use while tasks run: they take <c>fcntl</c> file leases to skip open files.</summary>
 /// <remarks>Every method throws <see cref="IOException"/> if a system call fails.</remarks>
 internal sealed class BundleWriter(string root, uint user, uint group)
 {
@@ -45,7 +45,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         return isReplaced;
     }
 
-    /// <summary>Keeps the inode, which a container that mounts only this file continues to use. Not atomic.</summary>
+    /// <summary>Overwrites in place (not atomically), because a single-file bind mount needs the same inode.</summary>
     public bool TryOverwrite(BundleEntry old, BundleEntry entry)
     {
         using var parent = VolumeEntry.OpenSubpath(root, entry.Parent);
@@ -60,7 +60,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         return true;
     }
 
-    /// <summary>A folder stays unless it is empty.</summary>
+    /// <summary>Deletes a file, a link or an empty folder. A folder that is not empty is kept.</summary>
     /// <returns>false if a running task has changed or opened the file</returns>
     public bool TryDelete(BundleEntry old)
     {
@@ -95,7 +95,7 @@ internal sealed class BundleWriter(string root, uint user, uint group)
         return lease is not null && HasContent(lease, old);
     }
 
-    /// <summary>Swaps in the staged file, and checks again: only then can tasks no longer open the old one.</summary>
+    /// <summary>Swaps in the staged file, then rechecks the old file, which tasks can no longer open.</summary>
     private bool TryExchange(BundleEntry old, VolumeEntry parent)
     {
         var path = PathIn(parent, old);

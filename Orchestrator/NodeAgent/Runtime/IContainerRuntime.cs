@@ -148,7 +148,6 @@ public sealed record RuntimeTask(
             .Select(entry => entry[(name.Length + 1)..]);
 }
 
-/// <summary>A network that a container joins.</summary>
 /// <param name="Name">the user-facing name; the engine may already have another network with this name</param>
 /// <param name="Attachment">for the <c>swarmnet</c> driver when the container joins; empty for other drivers</param>
 public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment)
@@ -244,7 +243,6 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
 public readonly record struct RuntimeEvent(string? ContainerId);
 
 /// <param name="ExitCode">null if the command timed out</param>
-/// <param name="LastLine">the last line of output</param>
 public sealed record ExecResult(int? ExitCode, string LastLine);
 
 public enum RuntimeFailure
@@ -255,7 +253,6 @@ public enum RuntimeFailure
     /// <summary>A permanent failure on this node: missing image, invalid mount or settings, port in use.</summary>
     Rejected,
 
-    /// <summary>The container is gone.</summary>
     NotFound,
 
     /// <summary>A dependency of the task is not ready. Retry soon; the runtime is healthy.</summary>

@@ -6,11 +6,11 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Secrets;
 
-/// <summary>Keeps secret variables out of the line of output that a task's status quotes.</summary>
+/// <summary>Redacts secret environment variables from the line of output that a task's status quotes.</summary>
 internal static class OutputRedaction
 {
-    /// <summary>The shortest end of a secret to hide at the start of a line that is too short to be cut.</summary>
-    private const int MinFragment = 4;
+    /// <summary>If the line was not truncated, a shorter suffix of a secret at its start is a coincidence.</summary>
+    private const int MinSuffixLength = 4;
 
     /// <param name="task">the assignment as it applies to this container</param>
     /// <param name="line">from <see cref="OutputTail"/></param>
@@ -31,28 +31,29 @@ internal static class OutputRedaction
         }
     }
 
-    /// <summary>Replaces each line of each secret, and the end of one whose beginning was cut off.</summary>
+    /// <summary>Redacts every line of every secret. The output may be truncated at its start, in the middle of a
+    /// secret, so a secret's suffix is also redacted there.</summary>
     public static string Redact(string line, IEnumerable<string> secrets)
     {
-        var mayBeCut = Encoding.UTF8.GetByteCount(line) >= OutputTail.MaxBytes / 2;
-        var shortest = mayBeCut ? 1 : MinFragment; // in a complete line, a shorter match is a coincidence
-        line = line.TrimStart('\uFFFD'); // the rest of a character that was cut
-        var isHidden = new bool[line.Length];
-        foreach (var part in secrets.SelectMany(secret => secret.ReplaceLineEndings("\n")
+        var mayBeTruncated = Encoding.UTF8.GetByteCount(line) >= OutputTail.MaxBytes / 2;
+        var minSuffix = mayBeTruncated ? 1 : MinSuffixLength;
+        line = line.TrimStart('\uFFFD'); // left by truncation within a UTF-8 sequence
+        var isRedacted = new bool[line.Length];
+        foreach (var secretLine in secrets.SelectMany(secret => secret.ReplaceLineEndings("\n")
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)))
         {
-            for (var at = -1; (at = line.IndexOf(part, at + 1, StringComparison.Ordinal)) >= 0;)
-                Array.Fill(isHidden, true, at, part.Length);
-            for (var length = shortest; length <= Math.Min(line.Length, part.Length); length++)
-                if (part.AsSpan().EndsWith(line.AsSpan(0, length), StringComparison.Ordinal))
-                    Array.Fill(isHidden, true, 0, length);
+            for (var at = -1; (at = line.IndexOf(secretLine, at + 1, StringComparison.Ordinal)) >= 0;)
+                Array.Fill(isRedacted, true, at, secretLine.Length);
+            for (var length = minSuffix; length <= Math.Min(line.Length, secretLine.Length); length++)
+                if (secretLine.AsSpan().EndsWith(line.AsSpan(0, length), StringComparison.Ordinal))
+                    Array.Fill(isRedacted, true, 0, length);
         }
-        var shown = new StringBuilder();
+        var result = new StringBuilder();
         for (var at = 0; at < line.Length; at++)
-            if (!isHidden[at])
-                shown.Append(line[at]);
-            else if (at == 0 || !isHidden[at - 1])
-                shown.Append(HiddenValues.Placeholder);
-        return shown.ToString();
+            if (!isRedacted[at])
+                result.Append(line[at]);
+            else if (at == 0 || !isRedacted[at - 1])
+                result.Append(HiddenValues.Placeholder);
+        return result.ToString();
     }
 }

@@ -11,18 +11,17 @@ public sealed record SuspendTask(bool Unhealthy = false) : Step.Call;
 /// <summary>Starts the sidecars and the main container again, unless they run.</summary>
 public sealed record RestartTask : Step.Call;
 
-/// <summary>
-/// Chooses the agent's next step for a task whose containers stop and restart without a replacement task: during a
-/// <see cref="Suspension"/> (a backup, restore or move needs its volumes unused), or after an exit or a failed check,
-/// as a kubelet does. A suspension takes precedence, because a restart would use the volumes. Pure.
-/// </summary>
+/// <summary>Chooses the agent's next step for a task whose containers stop and restart without a replacement task. This
+/// happens after an exit or a failed health check, as with a kubelet, and during a <see cref="Suspension"/>, which
+/// stops the task while a backup, restore or move needs its volumes. A suspension takes precedence, because a restart
+/// would use the volumes. Pure.</summary>
 internal static class InPlaceStepper
 {
     private const string RestartingError = "not ready: starting again";
 
-    /// <param name="ordinaryStep">the step that the main container would take otherwise</param>
-    /// <returns>null if the ordinary step applies</returns>
-    public static Step? Decide(TaskRecord task, InspectResult seen, Step ordinaryStep, DateTimeOffset now)
+    /// <param name="defaultStep">the step that the main container would take otherwise</param>
+    /// <returns>null if the default step applies</returns>
+    public static Step? Decide(TaskRecord task, InspectResult seen, Step defaultStep, DateTimeOffset now)
     {
         if (!CanRestart(task))
             return null;
@@ -32,7 +31,7 @@ internal static class InPlaceStepper
             {
                 Suspension = new() { Number = requested.Number, Since = now },
             });
-        // Without an observation of all containers, the ordinary step inspects them or reports their removal.
+        // Unless all containers were observed, the default step inspects them or reports their removal.
         if (seen is not InspectResult.Seen found || (task.IsPod && seen.PodContainers is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
@@ -42,10 +41,10 @@ internal static class InPlaceStepper
             return WhileSuspended(task, found, now);
         if (task.RestartAt is { } due)
             return RestartWhenDue(task, due, now);
-        return AfterFailure(task, found, ordinaryStep, now);
+        return AfterFailure(task, found, defaultStep, now);
     }
 
-    /// <summary>Not if the task is ending, deleted (dropped), or must stop despite its assignment (fenced).</summary>
+    /// <summary>A task cannot restart if it is ending, was deleted by the managers, or is fenced by its node.</summary>
     private static bool CanRestart(TaskRecord task) =>
         task is { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
         && task.Assignment.Desired < TaskState.Shutdown && task.Pod?.Ending is null;
@@ -59,12 +58,12 @@ internal static class InPlaceStepper
         task.Status.Suspension?.Phase == SuspensionPhase.Resumed && !task.Status.State.IsTerminal()
         && VolumesOf(task.Assignment).Contains(engineName);
 
-    /// <summary>Also covers a withdrawn suspension, because a former leader's stream may still be open.</summary>
-    /// <returns>the volumes' names in the engine</returns>
+    /// <returns>the engine's names of the task's volumes. The required volumes are included even if the suspension was
+    /// cancelled, because a former leader's data stream may still be open</returns>
     public static IEnumerable<string> VolumesOf(Assignment task) =>
         task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
 
-    /// <summary>Probe results of the previous run no longer count.</summary>
+    /// <summary>Resets the task for its new run, discarding the probe results of the previous run.</summary>
     public static TaskRecord Restarted(TaskRecord task) => task with
     {
         RestartAt = null, Started = true, DrainingSince = null, LongRequests = null,
@@ -112,7 +111,7 @@ internal static class InPlaceStepper
         });
     }
 
-    /// <returns>null for an exclusive task (never two per replica), which must not resume without a manager</returns>
+    /// <returns>null for an exclusive task (at most one per replica), which only a manager may resume</returns>
     private static DateTimeOffset? ResumeTimeOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
     {
         if (task.Assignment.Suspension is not { } requested)
@@ -131,16 +130,16 @@ internal static class InPlaceStepper
         return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
-    private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step ordinaryStep, DateTimeOffset now)
+    private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step defaultStep, DateTimeOffset now)
     {
         if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts)
             return null;
         if (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running)
             return null; // the pause container owns the pod's network
-        if (ordinaryStep is Step.Stop { Unhealthy: true })
+        if (defaultStep is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
         if (seen.Container is not { State: ContainerState.Exited } exited
-            || ordinaryStep is not Step.Report { Status: var finalStatus })
+            || defaultStep is not Step.Report { Status: var finalStatus })
             return null;
         if (finalStatus.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;

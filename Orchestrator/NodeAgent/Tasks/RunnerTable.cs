@@ -7,25 +7,25 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Owns a <see cref="TaskRunner"/> (control loop) for each task on this node. A listing is the runtime's list
-/// of containers; a listed container is unclaimed until its task has a runner.</summary>
+/// <summary>Owns a <see cref="TaskRunner"/> (control loop) for each task on this node. The containers that the runtime
+/// has listed are kept in <see cref="_containersWithoutRunner"/> until their task gets a runner.</summary>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
-    private readonly ConcurrentDictionary<TaskId, TaskId> _replacementOf = new(); // waits for the key's task to end
-    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed = [];
+    private readonly ConcurrentDictionary<TaskId, TaskId> _replacementOf = new(); // old task to waiting replacement
+    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _containersWithoutRunner = [];
     private readonly Dictionary<TaskRunner, Task> _loops = [];
     private readonly Signal _emptied = new(agent.Clock);
     private readonly CancellationTokenSource _stop = new();
     private readonly ILogger _log = agent.Loggers.For("Agents.RunnerTable");
     private BackupReads? _backupReads;
-    private bool _hasListing;
-    private volatile bool _hasSharing; // a task has shared another's network or volumes; otherwise searches are skipped
+    private bool _hasContainerList;
+    private volatile bool _hasSharing; // set once any task shares a network or volumes; avoids needless searches
 
-    /// <summary>Completes unless another host (a cloned VM) has this node's ID. Restarts wait for it.</summary>
+    /// <summary>Completes once no other host, such as a cloned VM, uses this node's ID. Restarts wait for it.</summary>
     public Task CloneCheck { get; init; } = Task.CompletedTask;
 
     public TaskScratch Scratch => calls.Scratch;
@@ -44,9 +44,9 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            _hasListing = found is not null;
+            _hasContainerList = found is not null;
             foreach (var containers in (found ?? []).GroupBy(container => container.TaskId))
-                _unclaimed[containers.Key] = [.. containers];
+                _containersWithoutRunner[containers.Key] = [.. containers];
             foreach (var task in tasks)
                 Add(task.AfterRestart(), isFresh: true);
         }
@@ -74,7 +74,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            _unclaimed[container.TaskId] = [container];
+            _containersWithoutRunner[container.TaskId] = [container];
             var leftover = TaskRecord.ForOrphanedContainer(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
                 Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
@@ -106,12 +106,12 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public void Dispose() => _stop.Dispose();
 
-    /// <param name="isFresh">whether the container listing in <see cref="_unclaimed"/> is current</param>
+    /// <param name="isFresh">whether <see cref="_containersWithoutRunner"/> is up to date</param>
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot }; // the host's boot ID, which reveals a reboot
-        var view = ClaimContainers(task, isFresh);
+        var view = AdoptContainers(task, isFresh);
         _hasSharing |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {
@@ -124,14 +124,14 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         return view.Task;
     }
 
-    /// <summary>Pairs the task with its listed containers. If their state is unknown, the runner inspects.</summary>
-    private TaskAndContainer ClaimContainers(TaskRecord task, bool isFresh)
+    /// <summary>Pairs the task with its containers. If their state is unknown, the runner inspects them.</summary>
+    private TaskAndContainer AdoptContainers(TaskRecord task, bool isFresh)
     {
-        var isListed = _unclaimed.Remove(task.TaskId, out var found);
+        var isListed = _containersWithoutRunner.Remove(task.TaskId, out var found);
         var listed = isListed ? found : ImmutableArray<ContainerObservation>.Empty;
-        if (!isListed && !_hasListing)
+        if (!isListed && !_hasContainerList)
             return TaskProgress.Initial(task, listed: null, isFresh: false);
-        // A listing does not show whether a host or engine shutdown removed or ended a container.
+        // The container list does not show whether a host or engine shutdown removed or stopped a container.
         if (!listed.Any(task.IsMain) && Interruptions.NeedsCheck(task, null))
             return TaskProgress.Initial(task, listed: null, isFresh: false);
         var mayBeInterrupted = listed.Any(container => Interruptions.NeedsCheck(task, container));
@@ -167,7 +167,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         }
     }
 
-    /// <summary>An ended task starts its replacement. A running task wakes those that share its resources.</summary>
+    /// <summary>When a task ends, starts its replacement. When it runs, wakes the tasks that depend on it.</summary>
     private void StatusChanged(TaskId task, TaskStatus status)
     {
         events.StatusChanged(task, status);

@@ -8,10 +8,8 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// A task's lifecycle on its node, as a pure function from the current state to the next step. A dropped task was
-/// deleted by the managers. A fenced task is one that the node must stop regardless of its desired state.
-/// </summary>
+/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step. Fencing stops a
+/// task regardless of its desired state. <see cref="TaskRecord.Dropped"/> means that the managers deleted it.</summary>
 public static class TaskStepper
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
@@ -26,7 +24,7 @@ public static class TaskStepper
     /// <summary>The drain timeout for connections that a busy program has not yet accepted or read.</summary>
     private static readonly TimeSpan UnreadTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Time for all nodes to learn that a task takes no new connections. A tenth usually suffices.</summary>
+    /// <summary>Time for all nodes to learn that a task accepts no new connections. 200 ms usually suffice.</summary>
     public static TimeSpan PropagationDelay { get; } = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan SocketPollInterval = TimeSpan.FromMilliseconds(50);
@@ -36,7 +34,7 @@ public static class TaskStepper
 
     private static readonly TimeSpan LongRequestPollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A restart in place or a pod overrides the main container's step. Failed calls back off.</summary>
+    /// <summary>In-place restarts and pods can override the main container's step. Failed calls back off.</summary>
     public static Step Next(TaskRecord task, InspectResult seen, DateTimeOffset now)
     {
         var step = Decide(task, seen, now);
@@ -101,12 +99,11 @@ public static class TaskStepper
         _ => new Step.Report(TaskEnd.OnFenced(task, null, now)),
     };
 
-    /// <summary>
-    /// Waits for open connections to finish, because many programs drop them on the stop signal. The managers have
-    /// already stopped new connections. All connections count until <see cref="DrainTimeout"/>, unread ones until
-    /// <see cref="UnreadTimeout"/>, and proxied requests until the stop grace period ends.
-    /// </summary>
-    /// <returns>null when it may stop</returns>
+    /// <summary>Waits for open connections to finish, because many programs drop them on the stop signal. The managers
+    /// have already stopped new connections. It waits for any connection until <see cref="DrainTimeout"/>, for those
+    /// with unread data until <see cref="UnreadTimeout"/>, and for proxied requests until the stop grace period
+    /// ends.</summary>
+    /// <returns>null when the container may be stopped</returns>
     internal static Step? Drain(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         if (seen.Container.Pid == 0 || !MayDrain(task, now))
@@ -155,7 +152,7 @@ public static class TaskStepper
         _ => Inspect(task),
     };
 
-    /// <summary>Replacements are prepared before they may start.</summary>
+    /// <summary>A replacement task is prepared early, and waits here until its desired state lets it start.</summary>
     private static Step AwaitStart(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
     {
         InspectResult.None => new Step.Report(TaskEnd.Vanished(task, now)),
@@ -209,7 +206,7 @@ public static class TaskStepper
             return new Step.Report(status);
         if (portCheck is null) // wake for the next scan for the HTTP port, or at the end of minReadySeconds
             return TaskMinReady.LimitWait(task, PortDetector.NextScan(task, seen, now) ?? new Step.Wait(null), now);
-        var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, seen.Container));
+        var next = seen.ProbedAt!.Value + PortCheckInterval(task, now - StartOf(task, seen.Container));
         return next > now ? new Step.Wait(next) { IsWatching = true } : portCheck;
     }
 
@@ -254,7 +251,7 @@ public static class TaskStepper
         // Load balancers send no new connections to a running task that has an error.
         if (ReadinessError(task, portCheck) is { Length: > 0 } unready)
             status = status.WithError(unready, TaskError.Of(TaskErrorKind.NotReady));
-        // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
+        // A restarted task cannot return from Running to Starting, so an error keeps it out of the load balancer.
         if (state < known.State)
             status = status with
             {
@@ -276,7 +273,7 @@ public static class TaskStepper
     }
 
     /// <summary>Reports an error and waits for the load balancers to stop sending new connections.</summary>
-    /// <returns>null when it may stop</returns>
+    /// <returns>null when the container may be stopped</returns>
     private static Step? LeaveLoadBalancing(TaskRecord task, DateTimeOffset now)
     {
         var (current, reason) = (task.Status, TaskEnd.UnhealthyReason(task));
@@ -288,7 +285,7 @@ public static class TaskStepper
         return now >= current.Timestamp && now < end ? new Step.Wait(end) : null;
     }
 
-    /// <summary>A running task gets connections, so it should listen first. Null if no port is awaited.</summary>
+    /// <summary>Checks that a task listens before it gets traffic as Running. Null if no check is needed.</summary>
     private static Step.Probe? PortCheck(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
         var (running, isListening) = (seen.Container, seen.IsActive);
@@ -297,7 +294,7 @@ public static class TaskStepper
             return null;
         if (running.Health == ContainerHealth.Starting || (HasReadyProbe(task) && !task.IsReady))
             return null; // the user's own checks must pass first
-        // A database that will load a dump passes health checks during its setup, so this wait has no limit.
+        // A database passes health checks while it still initializes. Before loading a dump, wait without a timeout.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
@@ -308,7 +305,7 @@ public static class TaskStepper
             : DefaultPortCheck(task, running, age, now);
     }
 
-    /// <summary>After a passed check or the timeout, only a task with minReadySeconds waits for its ports.</summary>
+    /// <summary>After a passed health check or the listen timeout, only minReadySeconds requires open ports.</summary>
     private static Step.Probe? MinReadyPortCheck(TaskRecord task, ContainerObservation running, DateTimeOffset now)
     {
         ImmutableArray<uint> required =
@@ -342,8 +339,9 @@ public static class TaskStepper
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
         running.StartedAt ?? task.Status.Timestamp;
 
-    /// <summary>Most programs listen soon. The interval grows for the others, but little if requests wait.</summary>
-    private static TimeSpan IntervalAfter(TaskRecord task, TimeSpan age)
+    /// <summary>Polls at a tenth of the container's age, because most programs listen soon. The interval is capped for
+    /// a service that scales to zero, because requests may be waiting for the task.</summary>
+    private static TimeSpan PortCheckInterval(TaskRecord task, TimeSpan age)
     {
         var ticks = age.Ticks / 10;
         return TimeSpan.FromTicks(ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels)
@@ -439,7 +437,7 @@ public abstract record Step
     /// <summary>Wait for an event, or until the given time.</summary>
     public sealed record Wait(DateTimeOffset? Until) : Step
     {
-        /// <summary>The runtime is responsive, so a change hint triggers an inspection before the wait ends.</summary>
+        /// <summary>The runtime is responsive, so a container event ends the wait with an inspection.</summary>
         public bool IsWatching { get; init; }
     }
 

@@ -8,7 +8,7 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     private HardState _durable = durable;
     private HardState _submitted = durable;
     private Flush? _inFlight;
-    private int _age;
+    private int _ticksInFlight;
 
     /// <summary>The current term and vote, which may not be durable yet.</summary>
     public HardState Current { get; set; } = durable;
@@ -22,13 +22,13 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     /// <summary>The last chunk is pending or being installed, so the log is about to be replaced.</summary>
     public bool IsInstalling => Chunk is { IsLast: true };
 
-    /// <param name="ticks">how long a write may take</param>
-    public bool IsStalled(int ticks) => _inFlight is not null && _age >= ticks;
+    /// <param name="ticks">the timeout of a write</param>
+    public bool IsStalled(int ticks) => _inFlight is not null && _ticksInFlight >= ticks;
 
     public void Tick()
     {
         if (_inFlight is not null)
-            _age++;
+            _ticksInFlight++;
     }
 
     public void Write(Message.SnapshotChunk chunk)
@@ -38,7 +38,8 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     }
 
     /// <summary>The next write; null if one is in flight or nothing is pending.</summary>
-    /// <param name="mayInstall">false while delivered entries are unapplied, so the state cannot be replaced</param>
+    /// <param name="mayInstall">false while committed entries are being applied, which must finish before a snapshot
+    /// replaces the state machine</param>
     public Flush? Take(bool mayInstall)
     {
         if (_inFlight is not null)
@@ -50,7 +51,7 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
             return null;
         var hardState = changed ? Current : (HardState?)null;
         _submitted = Current;
-        _age = 0;
+        _ticksInFlight = 0;
         return _inFlight = new Flush
         {
             HardState = hardState,

@@ -3,7 +3,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary>The flags and the argument that the backup commands share.</summary>
 internal static class RepositoryFlags
 {
     public static Option[] Create() =>

@@ -37,7 +37,6 @@ internal static class DoctorCommand
         return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    /// <summary>An unreachable or unresponsive daemon is reported as a finding.</summary>
     private static async Task<IReadOnlyList<FindingDto>> DiagnoseAsync(Invocation run, CancellationToken ct)
     {
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };

@@ -3,13 +3,14 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Undoes an import from Docker Swarm ("old"): removes the services from swarmnet, starts them in Swarm pinned
-/// to the nodes with their data, then restores their specs. A claim is a label that locks out other imports.</summary>
+/// <summary>Undoes an import from Docker Swarm: removes the services from swarmnet, starts them in Swarm pinned to the
+/// nodes with their data, then restores their specs. Members named <c>Old</c> refer to Swarm.</summary>
 internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbackPlan plan)
 {
     public Task RunAsync(CancellationToken ct) => import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
     {
-        // The claim also saves the service ids and bind mount nodes, which are lost with swarmnet's services.
+        // Lock each Swarm service against other imports, using a label. The label also saves the service IDs and the
+        // nodes with bind mount data, which would be lost when swarmnet's services are removed.
         foreach (var step in plan.Services)
             await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
         await RemoveFromSwarmnetAsync(ct);
@@ -26,7 +27,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
 
     private async Task RemoveFromSwarmnetAsync(CancellationToken ct)
     {
-        // A concurrent import may have created a service since the plan was made. The claims now prevent that.
+        // A concurrent import may have created a service between the planning and the locking.
         var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
         if (plan.Unplanned(services) is { } added)
             throw new CliException(

@@ -7,7 +7,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>Checks and plans all hosts before changing any. The founder is the host that creates a cluster.</summary>
+/// <summary>Checks and plans all hosts before changing any. If there is no cluster, one host bootstraps it.</summary>
 internal sealed class MachineAdd(Invocation run, MachineGroup group)
 {
     private const string NewCluster = "--new-cluster";
@@ -58,33 +58,33 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
 
     private async Task AddAsync(BinarySource source, CancellationToken ct)
     {
-        // The cluster is the selected context's, or that of a manager among the hosts, or new (the founder's).
+        // Use the selected context's cluster, else that of a manager among the hosts, else bootstrap a new one.
         var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
         await group.ConnectAsync(ct);
         var binaries = await source.LoadAsync(group, ct);
         var manager = selected is null ? FindManager() : null;
-        var founder = selected is null && manager is null ? ChooseFounder() : null;
-        var nodes = founder is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
+        var bootstrapHost = selected is null && manager is null ? ChooseBootstrapHost() : null;
+        var nodes = bootstrapHost is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
         var planner = new AddPlanner(nodes, binaries, run.IsOn("--manager"), run.Text(Advertise));
         foreach (var machine in group.All)
-            group.Try(machine, () => Plan(planner, machine, machine == founder));
-        if (founder?.Failure is not null)
+            group.Try(machine, () => Plan(planner, machine, machine == bootstrapHost));
+        if (bootstrapHost?.Failure is not null)
             group.ThrowIfFailed("Nothing was changed, because the first host must create the cluster.");
-        manager ??= founder;
+        manager ??= bootstrapHost;
         var cluster = selected ?? manager!.Api;
-        await CheckFirewallsAsync(founder is null ? cluster : null, nodes, planner, ct);
+        await CheckFirewallsAsync(bootstrapHost is null ? cluster : null, nodes, planner, ct);
         var context = manager is null || run.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
         if (group.IsDryRun)
             PrintPlans(manager, context);
         else
-            await ApplyAsync(cluster, manager, founder, context, ct);
+            await ApplyAsync(cluster, manager, bootstrapHost, context, ct);
     }
 
     private Machine? FindManager() => group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
         .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
 
-    /// <summary>Always the first host: if it is merely unreachable, another would create a second cluster.</summary>
-    private Machine ChooseFounder()
+    /// <summary>Always the first host: if it is only unreachable, another host would create a second cluster.</summary>
+    private Machine ChooseBootstrapHost()
     {
         if (!run.Has(NewCluster) && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
             throw new CliException(
@@ -110,7 +110,8 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         ApiClient? cluster, IReadOnlyList<NodeDto> nodes, AddPlanner planner, CancellationToken ct)
     {
         var firewalled = group.Working.Where(MachineFirewalls.MayBeActive).ToList();
-        // Also read for an installation, so that no host is changed without permission to read the join tokens.
+        // Also read the cluster before any installation, so that no host is changed if the user lacks the permission to
+        // read the join tokens.
         var needsSwarm = firewalled.Count > 0 || _plans.Values.Any(plan => plan.Installation is not null);
         var swarm = cluster is not null && needsSwarm ? await cluster.GetSwarmAsync(ct) : null;
         var firewalls = new MachineFirewalls(nodes, planner, _plans, swarm);
@@ -126,13 +127,13 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
     }
 
     private async Task ApplyAsync(
-        ApiClient cluster, Machine? manager, Machine? founder, MachineContext? context, CancellationToken ct)
+        ApiClient cluster, Machine? manager, Machine? bootstrapHost, MachineContext? context, CancellationToken ct)
     {
         await group.InParallelAsync(group.All, machine => PrepareAsync(machine, _plans[machine], ct), ct);
         if (manager is not null)
         {
             await group.TryAsync(manager, () => JoinAsync(manager, cluster, ct));
-            if (founder?.Failure is not null)
+            if (bootstrapHost?.Failure is not null)
                 group.ThrowIfFailed("No host has joined, because the first one did not create the cluster. "
                     + "Fix the error above and run the same command again.");
             if (context is not null)
@@ -146,9 +147,9 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         await group.InParallelAsync(byIsManager[false], machine => JoinAsync(machine, cluster, ct), ct);
     }
 
-    private void Plan(AddPlanner planner, Machine machine, bool isFounder)
+    private void Plan(AddPlanner planner, Machine machine, bool bootstraps)
     {
-        var plan = _plans[machine] = planner.Plan(machine.Name, machine.Facts, machine.Info, isFounder);
+        var plan = _plans[machine] = planner.Plan(machine.Name, machine.Facts, machine.Info, bootstraps);
         foreach (var warning in plan.Warnings)
             machine.Report($"warning: {warning}");
     }

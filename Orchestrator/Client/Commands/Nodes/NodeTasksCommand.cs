@@ -21,8 +21,7 @@ internal static class NodeTasksCommand
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var filters = run.Filters("id", "name", "label", "desired-state").ToList();
-        var names = run.Arguments.Count == 0 ? [NameSearch.Self] : run.Arguments;
-        foreach (var name in names)
+        foreach (var name in run.Arguments.Count == 0 ? [NameSearch.Self] : run.Arguments)
             filters.Add(new("node", (await NameSearch.NodeAsync(run, name, ct)).Id));
         var named = !run.IsOn("--no-resolve");
         var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>

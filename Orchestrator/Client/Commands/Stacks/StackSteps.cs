@@ -28,7 +28,7 @@ internal sealed record StackSteps
     /// <summary>Only the backup policies that change.</summary>
     public ImmutableArray<BackupPolicyStep> Backups { get; init; } = [];
 
-    /// <summary>The stack's policies that stay although the files no longer have them.</summary>
+    /// <summary>The stack's backup policies that are kept, although the files no longer declare them.</summary>
     public ImmutableArray<BackupPolicyDto> UndeclaredBackups { get; init; } = [];
 
     public ImmutableArray<BackupPolicyDto> RemovedBackups { get; init; } = [];
@@ -141,7 +141,7 @@ internal sealed record StackSteps
         ];
     }
 
-    /// <summary>Pruned services whose volumes another one takes over, as after a rename. They stop first.</summary>
+    /// <summary>Pruned services whose volumes pass to another service, as after a rename. They stop first.</summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
         var handover = new Core.Model.WriterHandover<ServiceSpecDto>(
@@ -201,7 +201,7 @@ internal sealed record StackSteps
         {
             Mode = wanted.Mode switch
             {
-                // Autoscaled: no count is sent, so the managers keep theirs, which may change before this spec arrives.
+                // For an autoscaled service, send no replica count: the managers keep theirs, which may be newer.
                 { Replicated: not null } when before is not null && AutoscaledService.PolicyOf(wanted) is not null =>
                     new() { Replicated = new() },
                 { Replicated.Replicas: null } when keepsScale => new() { Replicated = new() { Replicas = replicas } },
@@ -256,7 +256,7 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
     /// <summary>The planned placement of a new service's tasks; null if the managers returned none.</summary>
     public PlacementPlanDto? Placement { get; init; }
 
-    /// <summary>A preview error before version 0.4, which other changes of the stack may resolve.</summary>
+    /// <summary>A dry-run error from a manager before version 0.4. Other changes in the stack may resolve it.</summary>
     public string? PreviewError { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];
@@ -272,7 +272,8 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
 
     public bool IsChange => Resumes || Change is not { Changes.Count: 0 };
 
-    /// <summary>The service is sent even if its spec is unchanged. Stored credentials cannot be compared.</summary>
+    /// <summary>The service is sent even if its spec is unchanged: either to resume a paused update, or to supply
+    /// registry credentials, which cannot be compared with the stored ones.</summary>
     public bool IsForced => Resumes || RegistryAuth is not null;
 
     public bool IsSent => IsChange || IsForced;

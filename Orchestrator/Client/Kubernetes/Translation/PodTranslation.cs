@@ -7,7 +7,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Turns a pod into the task template of its workload.</summary>
 internal static class PodTranslation
 {
     private const long DefaultGraceSeconds = 30;

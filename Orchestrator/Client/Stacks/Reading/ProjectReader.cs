@@ -171,7 +171,6 @@ internal sealed class ProjectReader(
                     + $"are {string.Join(", ", known)}");
     }
 
-    /// <returns>the file's services section</returns>
     private YamlMap? ReadExtendedServices(YamlText file)
     {
         var path = sources.FullPath(file.Text, file.Location.Source.Folder);

@@ -13,7 +13,8 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     private readonly Dictionary<string, ImmutableArray<ServiceId>> _servicesByAffinity = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int[]> _nodesByImage = new(StringComparer.Ordinal);
     private readonly Dictionary<(ServiceId, ulong), ImmutableArray<string>> _imageNames = [];
-    private readonly Dictionary<string, (HashSet<int> Nodes, int Seen)> _nodesByTask = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (HashSet<int> Nodes, int PlacementsChecked)> _nodesByTask =
+        new(StringComparer.Ordinal);
     private readonly Dictionary<string, ILookup<string, Service>> _servicesByLabel = new(StringComparer.Ordinal);
 
     public GroupAffinities For(SchedulingRequest request)
@@ -93,7 +94,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     private bool HasDesiredTask(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
         .Any(task => task.ServiceId == service && task.Desired <= TaskState.Complete && !HasReplacement(task));
 
-    /// <summary>A task on a lost node stays desired until its replacement runs, and must not attract it.</summary>
+    /// <summary>A task on a lost node is still desired, but must not attract its replacement to that node.</summary>
     private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
         .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && other.Desired <= TaskState.Complete);
 
@@ -177,7 +178,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             ({ } container, { } service) => [container, service],
         };
 
-    /// <summary>Scans the stored tasks once. Each call adds the placements after the <c>Seen</c> first ones.</summary>
+    /// <summary>Scans the stored tasks on the first call. Later calls check only the new placements.</summary>
     private HashSet<int> NodesByTask(Affinity affinity)
     {
         if (!_nodesByTask.TryGetValue(affinity.Text, out var found))
@@ -185,10 +186,10 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
                 .Where(task => task.NodeId is not null && task.Status.State.HoldsResources()
                     && MatchesTask(affinity, task))
                 .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>()], 0);
-        for (; found.Seen < placed.Count; found.Seen++)
-            if (state.SpecOf(placed[found.Seen].Task).Namespace == state.Scope
-                && MatchesTask(affinity, placed[found.Seen].Task))
-                found.Nodes.Add(placed[found.Seen].Node);
+        for (; found.PlacementsChecked < placed.Count; found.PlacementsChecked++)
+            if (state.SpecOf(placed[found.PlacementsChecked].Task).Namespace == state.Scope
+                && MatchesTask(affinity, placed[found.PlacementsChecked].Task))
+                found.Nodes.Add(placed[found.PlacementsChecked].Node);
         _nodesByTask[affinity.Text] = found;
         return found.Nodes;
     }

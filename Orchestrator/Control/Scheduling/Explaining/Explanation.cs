@@ -22,7 +22,8 @@ public sealed record Explanation
     /// <summary>The number of eligible nodes: those that pass all scheduler filters.</summary>
     public required int EligibleCount { get; init; }
 
-    /// <summary>Equally likely top nodes: 1, or with the random strategy all that tie on soft constraints.</summary>
+    /// <summary>The number of nodes that are equally likely to be chosen. It is 1, except with the random strategy,
+    /// where all nodes that tie on soft constraints count.</summary>
     public required int Tied { get; init; }
 
     /// <summary>The eligible nodes, best first.</summary>
@@ -35,7 +36,6 @@ public sealed record Explanation
     public required string Reason { get; init; }
 }
 
-/// <summary>Whether one node would accept a task.</summary>
 public abstract record NodeVerdict(Node Node);
 
 public sealed record EligibleNode(Node Node, NodeScore Score) : NodeVerdict(Node);
@@ -45,7 +45,6 @@ public sealed record EligibleNode(Node Node, NodeScore Score) : NodeVerdict(Node
 /// <param name="Remedy">how to make the node eligible</param>
 public sealed record RejectedNode(Node Node, string Filter, string Detail, string Remedy) : NodeVerdict(Node);
 
-/// <summary>The nodes that one scheduler filter rejected.</summary>
 /// <param name="Summary">the text used in a pending task's status</param>
 /// <param name="RetryTriggers">describes the events that trigger a retry</param>
 public sealed record FilterRejections(

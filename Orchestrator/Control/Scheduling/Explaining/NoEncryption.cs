@@ -2,7 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Nodes that carry traffic (not down) but cannot encrypt. One blocks tasks on encrypted networks.</summary>
+/// <summary>Finds the nodes that are not down and cannot encrypt traffic. A single such node prevents tasks on
+/// encrypted networks from being scheduled.</summary>
 public static class NoEncryption
 {
     public const string Remedy = "on those nodes, install this version of swarmnet and the wireguard-tools package, "

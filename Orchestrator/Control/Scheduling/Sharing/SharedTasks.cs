@@ -2,8 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A sharer is a
-/// task that uses the network or volumes of another task on its node, the source.</summary>
+/// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A dependent task
+/// (a sharer) uses the network or volumes of a source task on the same node.</summary>
 public static class SharedTasks
 {
     internal static GroupDependencies Of(
@@ -28,7 +28,7 @@ public static class SharedTasks
             };
         }
 
-        // Per source task, so that the sharers spread evenly over the sources.
+        // The limit of dependent tasks per source task, which spreads them evenly over the sources.
         int MaxSharers(Service source)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
@@ -37,7 +37,6 @@ public static class SharedTasks
         }
     }
 
-    /// <summary>The given services and their transitive dependencies.</summary>
     public static IReadOnlySet<ServiceId> WithDependencies(
         IEnumerable<Dependency> dependencies, IEnumerable<ServiceId> services, StateSnapshot state)
     {
@@ -53,7 +52,7 @@ public static class SharedTasks
             list.Select(item => state.ResolveService(item.Service)?.Id).OfType<ServiceId>();
     }
 
-    /// <summary>The task's transitive sharers, which stop when it stops.</summary>
+    /// <summary>The tasks that depend on this one, directly or transitively. They stop when it stops.</summary>
     public static IReadOnlyCollection<ServiceTask> AllSharersOf(ServiceTask task, StateSnapshot state)
     {
         if (state.SharersOf(task.Id).Count == 0)
@@ -71,7 +70,7 @@ public static class SharedTasks
     public static bool IsStaying(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
         && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
-    /// <summary>Whether the source task is still active on the sharer's node.</summary>
+    /// <summary>Whether the source task is still active on the dependent task's node.</summary>
     public static bool IsActiveFor(ServiceTask? shared, ServiceTask sharer) =>
         shared is not null && shared.NodeId == sharer.NodeId && IsStaying(shared);
 

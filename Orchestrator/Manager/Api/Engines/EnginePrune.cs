@@ -22,7 +22,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     public static bool IncludesNamedVolumes(HttpContext http) =>
         http.Version() < AnonymousOnlyVersion || BooleanFilter(http, "all", byDefault: false);
 
-    /// <summary>The engine's own prune. It lasts as long as the client waits.</summary>
+    /// <summary>Forwards the request to the engine's own prune, with no timeout other than the client's.</summary>
     public async Task<JsonNode> ForwardAsync()
     {
         var target = EngineFilters.TargetOf(http, ListFilters.Unchecked(http));
@@ -32,8 +32,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return JsonNode.Parse(await response.Content.ReadAsByteArrayAsync(_ct)) ?? new JsonObject();
     }
 
-    /// <summary>Spares cluster and Swarm mode networks, and those that stopped containers need to start.</summary>
-    /// <returns>the deleted names</returns>
+    /// <summary>Keeps cluster and Swarm mode networks, and those that stopped containers need to start.</summary>
+    /// <returns>the names of the deleted networks</returns>
     public async Task<List<string>> PruneNetworksAsync(PruneFilter filter)
     {
         var deleted = new List<string>();
@@ -57,7 +57,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return deleted;
     }
 
-    /// <returns>the API response; null if the cluster needs none of them, so the engine's own prune is safe</returns>
+    /// <returns>the API response; null if the cluster needs no candidate, so the engine's own prune is safe</returns>
     public async Task<JsonNode?> PruneVolumesAsync()
     {
         if (!_guard.IsInCluster || !IncludesNamedVolumes(http))
@@ -73,7 +73,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var sizes = (names.Length == 0 ? null : await DiskUsageAsync("volume")).Field("Volumes").Items()
             .ToLookup(volume => volume.Text("Name"), volume => Math.Max(0, volume.Field("UsageData").Number("Size")));
         var deleted = new List<string>();
-        // Measuring and deleting take long enough for a service to be created meanwhile.
+        // Check each volume again: a service that uses it may have been created in the meantime.
         foreach (var name in names)
             if ((await _guard.KeptVolumesAsync([name], _ct)).Count == 0
                 && await TryDeleteAsync($"/volumes/{Uri.EscapeDataString(name)}") is not null)
@@ -114,7 +114,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         };
     }
 
-    /// <summary>A task needs containers that do not run: unstarted, suspended and completed init containers.</summary>
+    /// <summary>Keeps the containers of tasks, which need their unstarted, suspended and init containers.</summary>
     /// <inheritdoc cref="PruneVolumesAsync"/>
     public async Task<JsonNode?> PruneContainersAsync()
     {
@@ -142,7 +142,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         labels.ContainsKey(LabelNames.TaskId) || labels.ContainsKey(LabelNames.Inert)
         || labels.ContainsKey("com.docker.swarm.task.id");
 
-    /// <summary>Without force, the engine deletes an image with several names only name by name.</summary>
+    /// <summary>Without force, an image with several tags or digests must be deleted one name at a time.</summary>
     private static IEnumerable<string> NamesOf(JsonNode image) => UsedImageIndex.TagsOf(image)
         .Concat(image.Texts("RepoDigests").Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Text("Id"));
 

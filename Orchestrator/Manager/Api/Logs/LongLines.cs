@@ -2,60 +2,60 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>Reassembles lines of up to 1 MiB, which agents send in pieces, interleaved with other tasks'.</summary>
+/// <summary>Reassembles log lines of up to 1 MiB. Agents send them in chunks, interleaved across tasks.</summary>
 internal sealed class LongLines
 {
     private const int MaxLineBytes = 1 << 20;
 
-    /// <summary>A shorter piece without a newline is the task's last output.</summary>
-    private const int PieceBytes = 64 * 1024;
+    /// <summary>The size of a full chunk. A shorter chunk without a newline is the task's last output.</summary>
+    private const int ChunkBytes = 64 * 1024;
 
-    /// <summary>For all unfinished lines together: thousands of tasks may write such lines at once.</summary>
-    private const long MaxOpenBytes = 32 << 20;
+    /// <summary>The limit for all partial lines together: thousands of tasks may write long lines at once.</summary>
+    private const long MaxBufferedBytes = 32 << 20;
 
-    private readonly Dictionary<Source, OpenLine> _open = [];
-    private long _openBytes;
+    private readonly Dictionary<Source, PartialLine> _partialLines = [];
+    private long _bufferedBytes;
 
     public static async IAsyncEnumerable<LogLine> JoinAsync(
-        IAsyncEnumerable<LogLine> pieces, [EnumeratorCancellation] CancellationToken ct)
+        IAsyncEnumerable<LogLine> chunks, [EnumeratorCancellation] CancellationToken ct)
     {
         var lines = new LongLines();
-        await foreach (var piece in pieces.WithCancellation(ct))
-            if (lines.Add(piece) is { } line)
+        await foreach (var chunk in chunks.WithCancellation(ct))
+            if (lines.Add(chunk) is { } line)
                 yield return line;
-        foreach (var unfinished in lines._open.Values)
+        foreach (var unfinished in lines._partialLines.Values)
             yield return unfinished.ToLine();
     }
 
     /// <returns>null while the line is incomplete</returns>
-    private LogLine? Add(LogLine piece)
+    private LogLine? Add(LogLine chunk)
     {
-        var key = new Source(piece.TaskId, piece.Container, piece.Stream);
-        var ends = piece.Text.Span is [.., (byte)'\n'] || piece.Text.Length < PieceBytes;
-        if (!_open.TryGetValue(key, out var open))
+        var key = new Source(chunk.TaskId, chunk.Container, chunk.Stream);
+        var endsLine = chunk.Text.Span is [.., (byte)'\n'] || chunk.Text.Length < ChunkBytes;
+        if (!_partialLines.TryGetValue(key, out var buffered))
         {
-            if (ends)
-                return piece;
-            _open.Add(key, open = new OpenLine(piece));
+            if (endsLine)
+                return chunk;
+            _partialLines.Add(key, buffered = new PartialLine(chunk));
         }
-        open.Text.Write(piece.Text.Span);
-        _openBytes += piece.Text.Length;
-        if (!ends && open.Text.Length < MaxLineBytes && _openBytes < MaxOpenBytes)
+        buffered.Text.Write(chunk.Text.Span);
+        _bufferedBytes += chunk.Text.Length;
+        if (!endsLine && buffered.Text.Length < MaxLineBytes && _bufferedBytes < MaxBufferedBytes)
             return null;
-        _openBytes -= open.Text.Length;
-        _open.Remove(key);
-        return ends ? open.ToLine() : Split(key, open);
+        _bufferedBytes -= buffered.Text.Length;
+        _partialLines.Remove(key);
+        return endsLine ? buffered.ToLine() : Split(key, buffered);
     }
 
     /// <summary>Splits an overlong line at a character boundary. The rest starts a new line.</summary>
-    private LogLine Split(Source key, OpenLine open)
+    private LogLine Split(Source key, PartialLine buffered)
     {
-        var line = open.ToLine();
+        var line = buffered.ToLine();
         var length = CompleteLength(line.Text.Span);
-        var next = new OpenLine(line);
+        var next = new PartialLine(line);
         next.Text.Write(line.Text.Span[length..]);
-        _openBytes += next.Text.Length;
-        _open.Add(key, next);
+        _bufferedBytes += next.Text.Length;
+        _partialLines.Add(key, next);
         return line with { Text = line.Text[..length] };
     }
 
@@ -75,7 +75,7 @@ internal sealed class LongLines
 
     private readonly record struct Source(TaskId Task, string Container, LogStream Stream);
 
-    private sealed class OpenLine(LogLine first)
+    private sealed class PartialLine(LogLine first)
     {
         public MemoryStream Text { get; } = new();
 

@@ -10,10 +10,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>
-/// The stack revision to which a rollback returns. Maps its recorded specs to the current IDs of networks, secrets and
-/// configs (files), and selects the jobs that must not run again: Helm hooks and Compose migrations. Pure.
-/// </summary>
+/// <summary>The stack revision to which a rollback returns. Maps its recorded specs to the current IDs of networks,
+/// secrets and configs, and selects the jobs that must not run again: Helm hooks and Compose migrations.
+/// Pure.</summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
 {
@@ -31,8 +30,9 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Like Helm, a rollback does not repeat the migrations of an earlier release.</summary>
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
-    /// <summary>Skips a migration (a job that services wait for): an old one often fails on a newer schema, or reverts
-    /// it. It runs if its revision failed, as it may never have run, or if it replaces a pending version.</summary>
+    /// <summary>A migration is a job that other services wait for. A rollback skips it, because an old migration often
+    /// fails on a newer schema, or reverts that schema. It does run if the target revision failed (it may never have
+    /// run), or if another version of the job is still pending.</summary>
     public bool IsSkippedMigration(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
         && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !HasPendingVersion(recorded);
 
@@ -62,14 +62,14 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     public ServiceNameSpec Resolve(ServiceNameSpec name) =>
         name with { Network = new NetworkId(ResolveNetwork(name.Network.Value)) };
 
-    /// <summary>Forced restarts and an autoscaler's count are not rolled back.</summary>
+    /// <summary>The ForceUpdate counter and an autoscaled service's replica count are not rolled back.</summary>
     public ServiceSpec Resolve(ServiceSpec spec)
     {
         var current = state.ServiceNamed(spec.Name);
         var secrets = spec.Template.AllSecrets();
         spec = ServiceFiles.MapReferences(spec, one => one with { Id = ResolveFile(one, secrets.Contains(one)) });
         var labels = WithoutUnmetDependencies(spec);
-        // An upgraded chart stays upgraded. Otherwise its next deployment could repeat the install hooks.
+        // Do not restore the install label of an upgraded chart: its next deployment could repeat the install hooks.
         if (current?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
             labels = labels.Remove(WorkloadLabels.Install);
         spec = spec with
@@ -100,7 +100,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             || (tasks.Count == 0 && !current.AwaitedTasks.IsEmpty);
     }
 
-    /// <summary>A hook that has since failed or been pruned does not run again, so nothing may wait for it.</summary>
+    /// <summary>Removes the dependencies on skipped jobs that have not completed, such as a hook that has failed or was
+    /// pruned. These jobs do not run again, so the service would wait forever.</summary>
     private ImmutableSortedDictionary<string, string> WithoutUnmetDependencies(ServiceSpec spec)
     {
         var awaited = ServiceOptions.DependsOn.Of(spec);
@@ -119,7 +120,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         bool IsSkippedByName(string name) => revision.Services.Any(job => job.Spec.Name == name && IsSkipped(job.Spec));
     }
 
-    /// <returns>the name if the network does not exist, so that a refusal names it</returns>
+    /// <returns>the network's current ID; its name if it no longer exists, so that the error can show it</returns>
     private string ResolveNetwork(string id)
     {
         if (state.Network(new NetworkId(id)) is not null
@@ -128,7 +129,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         return state.NetworkNamed(recorded.Spec.Name)?.Key ?? recorded.Spec.Name;
     }
 
-    /// <summary>Uses the name's current version, unless the service used another version than the stack.</summary>
+    /// <summary>Uses the current version of the secret or config, unless the service referenced a different version
+    /// than the stack recorded.</summary>
     private FileId ResolveFile(FileReference reference, bool isSecret)
     {
         var recorded = revision.Files.FirstOrDefault(file => file.Name == reference.Name && file.IsSecret == isSecret);

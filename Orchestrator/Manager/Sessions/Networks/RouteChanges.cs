@@ -22,14 +22,14 @@ internal sealed class RouteChanges
     {
         (_before, _after) = (before, after);
         _services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
-        // A removed service still serves its dependents until they stop. A new service may take over its name.
+        // A removed service keeps its routes until its dependents stop, but a new service may take over its name.
         if (_services.Any(id => !before.Services.ContainsKey(id)))
             _services.UnionWith(RemovalOrder.Waiting(after));
         // When an HTTP route moves, its former owner serves it until the new owner is ready.
         if (_services.Count > 0)
             _services.UnionWith(
                 RouteClaims.ServicesWithPrefix(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
-        // Old tasks are served under their earlier paths, which an update of another service may take over.
+        // Tasks of earlier revisions keep their HTTP paths, unless an update of another service takes them over.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
             _services.UnionWith(

@@ -4,15 +4,16 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>Precedes a frame (the usage rows of one time step), in files and on the wire, in memory layout.</summary>
-/// <param name="Step">the resolution of the frame's tier, in seconds</param>
-/// <param name="Start">in Unix seconds</param>
+/// <summary>The header of a frame, which holds the usage samples of services and nodes for one time step. It is stored
+/// and sent exactly as it is laid out in memory.</summary>
+/// <param name="Step">the resolution, in seconds</param>
+/// <param name="Start">the start of the time step, in Unix seconds</param>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
 internal readonly record struct HistoryFrameHeader(uint Magic, int Step, long Start, int Rows, uint Checksum)
 {
     public const int Size = 24;
 
-    /// <summary>"SNH1". A new layout also needs new file names and a new route.</summary>
+    /// <summary>"SNH1". A new layout also needs new file names and a new HTTP route.</summary>
     private const uint Version1 = 0x31484E53;
 
     public int FrameSize => Size + (Rows * HistoryRow.Size);

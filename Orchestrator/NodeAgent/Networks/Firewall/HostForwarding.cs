@@ -2,8 +2,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
-/// <summary>Enables IP forwarding without turning the host into a router. An address family that is already forwarded
-/// is left alone; any other first gets a filter.</summary>
+/// <summary>Enables IP forwarding without turning the host into a router: a filter is installed first. An address
+/// family for which the host already forwards packets is left unchanged.</summary>
 /// <remarks>
 /// The nftables filter is saved in a file on tmpfs, which lasts until a reboot, like the sysctl. The file tells a
 /// restarted daemon that swarmnet enabled forwarding, not the host's administrator.
@@ -62,10 +62,8 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         }
     }
 
-    /// <summary>
-    /// Docker enables IPv4 forwarding itself, with a default policy that the administrator's rules may rely on. What
-    /// the host forwards must not depend on which daemon starts first at boot.
-    /// </summary>
+    /// <summary>At boot, Docker enables IPv4 forwarding itself, with a default policy that the administrator's rules
+    /// may rely on. Waiting for Docker keeps the result independent of which daemon starts first.</summary>
     private async Task<bool> IsEngineStartingAsync(CancellationToken ct) =>
         Environment.TickCount64 < settings.EngineBootTime.TotalMilliseconds
         && !(await ShellAsync("ls ipv4/conf", ct)).Contains("docker0");
@@ -82,14 +80,11 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         done
         """;
 
-    /// <summary>
-    /// Bridges that Docker, Podman or libvirt set up later must work: these programs would have enabled forwarding
-    /// themselves. Over IPv4 their containers and VMs are reached by DNAT, over IPv6 directly.
-    /// </summary>
+    /// <summary>The filter accepts the traffic of bridges that Docker, Podman or libvirt create later, because these
+    /// programs would have enabled forwarding. Their guests are reached by DNAT (IPv4) or directly (IPv6).</summary>
     /// <param name="forwardingDevices">devices for which the administrator enabled forwarding individually</param>
-    /// <param name="lanBridges">
-    /// bridges that had an address without forwarding. With <c>br_netfilter</c> their own frames pass this hook too
-    /// </param>
+    /// <param name="lanBridges">bridges that had an address while forwarding was off. With <c>br_netfilter</c>, even
+    /// the frames that stay within such a bridge pass the forward hook</param>
     private static string Filter(Family family, string[] forwardingDevices, string[] lanBridges)
     {
         string[] accepted =

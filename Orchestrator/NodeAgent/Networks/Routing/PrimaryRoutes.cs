@@ -6,7 +6,6 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="Target">the primary's address; null while there is none</param>
 internal sealed record PrimaryRoute(NetworkId Network, IPAddress Address, IPAddress? Target);
 
-/// <summary>Maps the virtual addresses of services' primary replicas to those replicas. Pure.</summary>
 internal static class PrimaryRoutes
 {
     internal static IEnumerable<PrimaryRoute> Of(NetworkView view)

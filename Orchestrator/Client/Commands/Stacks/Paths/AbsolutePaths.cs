@@ -4,10 +4,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>
-/// Finds the absolute bind mount sources that pin a service to a node, like node affinity: those on a local disk that
-/// a new service writes to. Warns about other newly mounted paths whose content may differ between nodes.
-/// </summary>
+/// <summary>Finds the absolute bind mount sources that pin a service to a node, like node affinity. A path pins if it
+/// is on a local disk and a new service writes to it. Other new mounts cause a warning if their content may differ
+/// between nodes.</summary>
 internal static class AbsolutePaths
 {
     /// <summary>Existing services keep their placement: their data may be on several nodes already.</summary>
@@ -47,7 +46,7 @@ internal static class AbsolutePaths
         where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
         select new BindMount(path, step, mount)).ToList();
 
-    /// <summary>Dropping the option that the first deployment has added would replace the tasks.</summary>
+    /// <summary>Keeps CreateMountpoint from an earlier deployment: removing it would replace the tasks.</summary>
     private static void KeepCreateOption(BindMount use)
     {
         if (use.DeployedMount?.BindOptions is { CreateMountpoint: true })
