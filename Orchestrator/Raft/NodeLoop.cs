@@ -132,7 +132,6 @@ internal sealed class NodeLoop
         _reads.Request(_core, _now);
     }
 
-    /// <summary>A single voter skips the election timeout.</summary>
     private void ElectIfOnlyVoter()
     {
         if (_core.Membership.Voters() != 1 || !_core.Membership.IsVoter(_context.Self))

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>
-/// Computes a service's progress bars: one per slot (replica number), or per node for a global service. A slot's first
-/// task determines its state; tasks whose desired state is shutdown come last. Pure.
+/// Computes a service's progress bars: one per slot (replica number), or per node for a global service. Each slot's
+/// tasks are sorted so that the first is the current one, which determines the state of the bar. Pure.
 /// </summary>
 internal static class ProgressEvaluator
 {
@@ -22,9 +22,9 @@ internal static class ProgressEvaluator
 
     public static ServiceProgress Evaluate(Observation service)
     {
-        // Includes replacements that IsCounted omits (node down, or not yet listed): their slots have not ended.
-        var replaced = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task)).Select(task => task.Slot)
-            .ToHashSet();
+        // A slot with a desired task has not ended, even if IsCounted omits that task (its node is down or unknown).
+        var slotsWithDesiredTask = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task))
+            .Select(task => task.Slot).ToHashSet();
         var byOccupied = TasksBySlot(service).ToLookup(tasks => OccupiesSlot(tasks[0]));
         var (slots, vacant) = (byOccupied[true].ToList(), byOccupied[false]);
         var total = service.IsGlobal ? slots.Count : service.Desired;
@@ -39,27 +39,29 @@ internal static class ProgressEvaluator
                 + service.Outdated.Count(task => IsUnfinishedOnLiveNode(service, task)),
         };
 
-        bool OccupiesSlot(ObservedTask first) =>
-            service.IsJob || IsDesired(first) || (HasEnded(service, first) && !replaced.Contains(first.Slot));
+        bool OccupiesSlot(ObservedTask task) =>
+            service.IsJob || IsDesired(task) || (HasEnded(service, task) && !slotsWithDesiredTask.Contains(task.Slot));
     }
 
     private static IEnumerable<List<ObservedTask>> TasksBySlot(Observation service) => service.Tasks
         .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsCounted(service, task))
         .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
-        .OrderBy(group => group.Key, StringComparer.Ordinal).Select(DesiredTaskFirst);
+        .OrderBy(group => group.Key, StringComparer.Ordinal).Select(CurrentTaskFirst);
 
-    /// <summary>During a canary update: all slots, old or new, have started, and replaced tasks have stopped.</summary>
+    /// <summary>For a canary update: whether every replica has started, and every replaced task has stopped.</summary>
     public static bool HasAllReplicas(Observation service)
     {
         var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsCounted(service, task)).ToList();
         var slots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
             .DistinctBy(task => task.Slot).Count();
-        // If the canaries alone reach the replica count, one old task may remain in addition.
-        var extra = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
+        // If the canaries alone reach the replica count, one old task may keep running beside them.
+        var surge = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
         return slots >= service.Desired
-            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + extra
-            && tasks.TrueForAll(task =>
-                IsDesired(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task));
+            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + surge
+            && tasks.TrueForAll(HasConverged);
+
+        bool HasConverged(ObservedTask task) =>
+            IsDesired(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task);
     }
 
     /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
@@ -67,7 +69,7 @@ internal static class ProgressEvaluator
         task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
         || (!service.IsGlobal && Rank(task.State) > Running);
 
-    private static List<ObservedTask> DesiredTaskFirst(IEnumerable<ObservedTask> slot) =>
+    private static List<ObservedTask> CurrentTaskFirst(IEnumerable<ObservedTask> slot) =>
     [
         .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => IsDesired(task) ? Rank(task.State) : 0)
             .ThenByDescending(task => task.CreatedAt),
@@ -82,8 +84,8 @@ internal static class ProgressEvaluator
     private static bool IsAtMost(string state, int maxRank) => Rank(state) is var rank and >= 0 && rank <= maxRank;
 
     /// <summary>
-    /// The slot's last task has ended and gets no replacement. After a rollback, such a task may be a leftover of the
-    /// restored spec. The slot has then not ended if a task of another spec still occupies it.
+    /// Whether the slot's last task has exited and will not be replaced. After a rollback, the exited task may be an
+    /// old one of the restored spec. The slot has not ended while a task of another spec still occupies it.
     /// </summary>
     private static bool HasEnded(Observation service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }

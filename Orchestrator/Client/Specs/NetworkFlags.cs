@@ -5,7 +5,6 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>--network: the networks that the tasks of a service join.</summary>
 internal static class NetworkFlags
 {
     public const string Create = "--network";

@@ -20,7 +20,6 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
     public IReadOnlyList<string> ShellArguments =>
         ["-o", "ConnectTimeout=20", "-o", "ServerAliveInterval=15", "-o", "ServerAliveCountMax=4", .. Login, "sh"];
 
-    /// <summary>The address without its scheme.</summary>
     public string Destination =>
         $"{(User is null ? "" : $"{User}@")}{Host}{(Port is null ? "" : $":{Port}")}{SocketPath}";
 
@@ -37,11 +36,9 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
     public static string AccountOf(IReadOnlyList<string> arguments) => string.Join(' ',
         arguments.Take(arguments.TakeWhile(word => word != "--").Count() + 2).SkipWhile(word => word != "-T"));
 
-    /// <summary>Like <see cref="Parse"/>, but the scheme is optional.</summary>
     public static SshAddress ParseDestination(string text) =>
         Parse(text.StartsWith(Scheme, StringComparison.Ordinal) ? text : Scheme + text);
 
-    /// <exception cref="FormatException">not such an address</exception>
     public static SshAddress Parse(string text)
     {
         var parts = text[Scheme.Length..].Split('/', 2);

@@ -4,19 +4,19 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Client.Transport;
 
 /// <summary>
-/// Starts ssh so that all connections of this process to one host share one login (ControlMaster). Firewalls limit the
-/// rate of logins, and password prompts would overlap. The login ends with the process, so the next command has the
-/// account's new groups and keys.
+/// Starts ssh so that all connections of this process to one host share one login (ControlMaster). Firewalls rate-limit
+/// logins, and password prompts would overlap. The master connection closes when the process exits, so the next command
+/// sees changes to the account's groups and keys.
 /// </summary>
 internal sealed class SshLogins
 {
-    /// <summary>ssh adds 17 characters while it binds, and macOS allows 103.</summary>
+    /// <summary>macOS limits a socket path to 103 characters, and ssh appends 17 while it binds the socket.</summary>
     private const int MaxFolderLength = 80;
 
     /// <summary>
-    /// Takes the control socket, the process that is logging in (either may be empty), and the arguments of ssh. A
-    /// control path in the user's configuration wins. Ctrl-C goes to the whole process group, but <c>exec</c> needs the
-    /// connection to forward it.
+    /// Arguments: the control socket, the PID of the ssh that is opening the master connection (either may be empty),
+    /// and the arguments of ssh. A ControlPath in the user's configuration takes precedence. The script ignores Ctrl-C,
+    /// which reaches the whole process group, because <c>swarmnet exec</c> must forward it over the connection.
     /// </summary>
     private const string Launcher = """
         trap '' INT QUIT
@@ -46,13 +46,13 @@ internal sealed class SshLogins
         lock (_lock)
         {
             var key = SshAddress.AccountOf(arguments);
-            var login = _logins.GetValueOrDefault(key) ?? new Login(NextSocket(), First: null);
-            var first = login.First is { IsRunning: true } running ? $"{running.ProcessId}" : "";
+            var login = _logins.GetValueOrDefault(key) ?? new Login(NextSocket(), Master: null);
+            var masterPid = login.Master is { IsRunning: true } running ? $"{running.ProcessId}" : "";
             var stream = new SshStream(
                 ChildProcess.Start(
-                    ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.ControlPath, first, .. arguments])),
+                    ChildProcess.Piped("/bin/sh", ["-c", Launcher, "sh", login.ControlPath, masterPid, .. arguments])),
                 carriesHttp: arguments[^1] == SshAddress.DialCommand);
-            _logins[key] = first.Length > 0 ? login : login with { First = stream };
+            _logins[key] = masterPid.Length > 0 ? login : login with { Master = stream };
             return stream;
         }
     }
@@ -90,10 +90,9 @@ internal sealed class SshLogins
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or Win32Exception)
         {
-            // The login ends by itself after a minute without connections.
+            // The master connection closes by itself after one idle minute (ControlPersist).
         }
     }
 
-    /// <param name="First">the connection that logs in</param>
-    private sealed record Login(string ControlPath, SshStream? First);
+    private sealed record Login(string ControlPath, SshStream? Master);
 }

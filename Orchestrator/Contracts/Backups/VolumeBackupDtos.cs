@@ -2,8 +2,8 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>The backup policy of a volume, or of the cluster state. A name with <c>{{.Task.Slot}}</c> (a slot
-/// template) covers one volume for each replica (member).</summary>
+/// <summary>The backup policy of a volume, or of the cluster state. If the volume name contains <c>{{.Task.Slot}}</c>,
+/// the policy covers the volumes of all replicas.</summary>
 public sealed record BackupPolicyDto
 {
     /// <summary>Read-only. Empty for the cluster state.</summary>
@@ -14,18 +14,18 @@ public sealed record BackupPolicyDto
     /// <summary><c>stop</c> (default), <c>command</c> or <c>live</c>.</summary>
     public string? Consistency { get; set; }
 
-    /// <summary>Runs in the task, and writes the dump to standard output. If absent with the consistency
-    /// <c>command</c>, the stored command stays, with the permissions of its author.</summary>
+    /// <summary>Runs in the task, and writes the dump to standard output. If absent while the consistency is
+    /// <c>command</c>, the stored command is kept, along with the permissions of the user who set it.</summary>
     public IReadOnlyList<string>? Command { get; set; }
 
-    /// <summary>Reads a dump from standard input. If absent in a policy with a command, the stored one stays.</summary>
+    /// <summary>Reads a dump from standard input. If absent in a dump policy, the stored value is kept.</summary>
     public IReadOnlyList<string>? RestoreCommand { get; set; }
 
-    /// <summary><c>all</c> (default), or <c>one</c> to dump only one ready replica. If absent in a policy with a
-    /// command, the stored value stays.</summary>
+    /// <summary>The replicas to dump: <c>all</c> (default), or <c>one</c> ready replica. If absent in a dump policy,
+    /// the stored value is kept.</summary>
     public string? Members { get; set; }
 
-    /// <summary>The stack whose files declare the policy. If absent, the stored value stays.</summary>
+    /// <summary>The stack whose files declare the policy. If absent, the stored value is kept.</summary>
     public string? Stack { get; set; }
 
     /// <summary>A cron expression; absent for manual backups only.</summary>
@@ -46,7 +46,7 @@ public sealed record BackupPolicyDto
     /// <summary>Nanoseconds; 30 minutes if absent. A backup that stops the tasks for longer fails.</summary>
     public long? MaxDowntime { get; set; }
 
-    /// <summary>Write-only, for the cluster state. If absent, the stored passphrase stays.</summary>
+    /// <summary>Write-only, for the cluster state. If absent, the stored passphrase is kept.</summary>
     public string? Passphrase { get; set; }
 
     /// <summary>Read-only: the volumes that the policy covers.</summary>
@@ -102,7 +102,7 @@ public sealed record BackupRunDto
 
     public string Volume { get; set; } = "";
 
-    /// <summary>If the volume is a slot template, the volume of the member that runs the command.</summary>
+    /// <summary>If each replica has its own volume, the volume of the replica that runs the command.</summary>
     public string? Member { get; set; }
 
     /// <summary><c>backup</c> or <c>restore</c>.</summary>
@@ -124,10 +124,10 @@ public sealed record BackupRunDto
     /// <summary>Nanoseconds for which the tasks were stopped.</summary>
     public long Downtime { get; set; }
 
-    /// <summary>The snapshots that the retention has deleted after this backup.</summary>
+    /// <summary>The snapshots that the retention policy deleted after this backup.</summary>
     public IReadOnlyList<RemovedSnapshotDto>? Removed { get; set; }
 
-    /// <summary>The end of a dump command's standard error, or how to undo a restore.</summary>
+    /// <summary>The tail of a dump command's standard error, or instructions to undo a restore.</summary>
     public string? Note { get; set; }
 
     /// <summary>Why the run is waiting.</summary>
@@ -151,10 +151,9 @@ public sealed record RemovedSnapshotDto
     public DateTimeOffset Time { get; set; }
 }
 
-/// <summary>Selects the snapshots of a volume.</summary>
 public sealed record SnapshotQueryDto
 {
-    /// <summary>Absent: the policy's.</summary>
+    /// <summary>Defaults to the repository of the volume's backup policy.</summary>
     public BackupRepositoryDto? Repository { get; set; }
 
     /// <summary>The node that runs restic.</summary>
@@ -163,7 +162,7 @@ public sealed record SnapshotQueryDto
 
 public sealed record VolumeRestoreDto
 {
-    /// <summary>Absent: the policy's.</summary>
+    /// <summary>Defaults to the repository of the volume's backup policy.</summary>
     public BackupRepositoryDto? Repository { get; set; }
 
     /// <summary>Absent: the volume's current node, or another one if that is unavailable.</summary>
@@ -192,10 +191,10 @@ public sealed record VolumeSnapshotDto
     /// <summary>ID of the cluster that took the snapshot; absent if this one did.</summary>
     public string? OtherCluster { get; set; }
 
-    /// <summary>It was taken after the volume was replaced, so it is not restored by default.</summary>
+    /// <summary>The snapshot was taken after the volume was replaced, so it is not restored by default.</summary>
     public bool Replaced { get; set; }
 
-    /// <summary>It holds the data that a restore then overwrote.</summary>
+    /// <summary>The snapshot holds the data that a restore then overwrote.</summary>
     public bool? BeforeRestore { get; set; }
 
     /// <summary>The other volumes that were saved during the same downtime.</summary>

@@ -48,7 +48,7 @@ public sealed record VolumeMoveDto
     /// </summary>
     public string Phase { get; set; } = "";
 
-    /// <summary>Why the move waits, was interrupted or failed.</summary>
+    /// <summary>Why the move is waiting, was interrupted or has failed.</summary>
     public string? Message { get; set; }
 
     /// <summary>Only in the response that starts the move.</summary>
@@ -57,7 +57,7 @@ public sealed record VolumeMoveDto
     /// <summary>The first pass copies everything, and later ones the changes.</summary>
     public int Pass { get; set; }
 
-    /// <summary>Read in this pass.</summary>
+    /// <summary>The bytes read in the current pass.</summary>
     public long Bytes { get; set; }
 
     public long TotalBytes { get; set; }
@@ -111,13 +111,13 @@ public sealed record VolumeCopyDto
 
     public bool PerNode { get; set; }
 
-    /// <summary>Slots whose data is here, also those that have no task now.</summary>
+    /// <summary>The replicas whose data is in this copy, including those that currently have no task.</summary>
     public IReadOnlyList<string> Slots { get; set; } = [];
 
     /// <summary>Tasks that use the copy or wait for it.</summary>
     public IReadOnlyList<string> UsedBy { get; set; } = [];
 
-    /// <summary>Those of <see cref="UsedBy"/> that start elsewhere, without the data, if the node is lost.</summary>
+    /// <summary>The tasks in <see cref="UsedBy"/> that restart elsewhere without data if the node is lost.</summary>
     public IReadOnlyList<string> FailsOver { get; set; } = [];
 
     /// <summary>The move, backup or restore in progress, such as <c>being moved to node host2</c>.</summary>
@@ -127,7 +127,7 @@ public sealed record VolumeCopyDto
 
     public string? Warning { get; set; }
 
-    /// <summary>What to do if the copy is current, but missing or on a node that is down or removed.</summary>
+    /// <summary>Recovery advice if the copy is not stale, but is missing or on a down or removed node.</summary>
     public string? Advice { get; set; }
 
     /// <summary>Set if the node is too old to keep <c>docker run -v</c> from mounting a stale copy.</summary>

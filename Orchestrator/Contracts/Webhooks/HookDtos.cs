@@ -81,7 +81,6 @@ public sealed record HookCreateResponseDto
     public string? Secret { get; set; }
 }
 
-/// <summary>The delivery of one event to a webhook.</summary>
 public sealed record HookDeliveryDto
 {
     /// <summary>The event's cursor.</summary>
@@ -157,7 +156,6 @@ public sealed record ServiceHookDto
     public string? Address { get; set; }
 }
 
-/// <summary>The result of a deploy webhook call.</summary>
 public sealed record ServiceHookAnswerDto
 {
     public string Service { get; set; } = "";

@@ -5,8 +5,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Access;
 
 /// <summary>
-/// For privilege escalation checks: the specs, hosts and other services to which control of a service gives access. A
-/// service (the sharer) can use the network or volumes of another (its source), like containers in a pod. Pure.
+/// For privilege escalation checks: finds the specs, hosts and other services that a user can access by controlling a
+/// service. A service can share the network or volumes of another, like containers in a pod. Pure.
 /// </summary>
 public static class ServiceReach
 {
@@ -24,8 +24,8 @@ public static class ServiceReach
         if (node.Runtime == NodeDescription.ProcessRuntime)
             yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
-        // Volumes with driver options count as host access. The agent already denies them to a restricted task, so
-        // they require no permission here: the author must remain able to fix the service.
+        // Volumes with driver options count as host access. The agent already denies them to a restricted task, so no
+        // permission is required for such a task. Otherwise its author could not fix the service.
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var tracked = VolumeMounts.Of(state, task);
@@ -37,13 +37,13 @@ public static class ServiceReach
             if (name is null || node.Volumes?.Covers(name) != true) // the node's volume list may omit it
                 yield return new(HostNeeds.Mount,
                     $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");
-            else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 }) // the options' hash
+            else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 }) // 0: no driver options
                 yield return new(HostNeeds.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
         }
     }
 
-    /// <summary>The services whose network or volumes this one shares, or may come to share.</summary>
-    /// <remarks>A reference can match one service's name and another's id, which applies after a removal.</remarks>
+    /// <summary>The services whose network or volumes this service shares now, or may share later.</summary>
+    /// <remarks>If a reference matches both a name and an ID, the ID applies once the named service is gone.</remarks>
     public static IEnumerable<Service> Sources(StateSnapshot state, Service service)
     {
         foreach (var name in SourceNames(state, service))
@@ -56,10 +56,10 @@ public static class ServiceReach
         }
     }
 
-    /// <summary>The services that share this one's network or volumes, or wait to.</summary>
+    /// <summary>The services that share this service's network or volumes, or are waiting to share them.</summary>
     public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
     {
-        // Claims is an index from a source's name or ID to the services and revisions that refer to it.
+        // Claims is a reverse index: from a shared service's name or ID to the services and revisions that use it.
         var candidates = state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Spec.Name))
             .Concat(state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Key)))
             .Select(claim => state.Revisions.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value));
@@ -72,7 +72,6 @@ public static class ServiceReach
                 yield return other;
     }
 
-    /// <returns>the first service, then all that <paramref name="next"/> leads to</returns>
     public static List<Service> TransitiveClosure(Service first, Func<Service, IEnumerable<Service>> next)
     {
         List<Service> found = [first];

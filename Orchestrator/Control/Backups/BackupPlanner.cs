@@ -4,22 +4,22 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Advances runs (backups and restores) where that needs no restic: leaving the queue, stopping tasks and timeouts.
-/// A group is the runs for all volumes of the same tasks: they share one downtime, and the first run represents them.
-/// A step is the restic work of a phase, which a worker does outside this class. Pure.
+/// The state transitions of backups and restores that need no restic command: admission from the queue, stopping tasks
+/// and timeouts. A run is one volume's backup or restore. The runs for all volumes of the same tasks form a group,
+/// which shares one downtime and is represented by its first run. Workers run restic outside this class. Pure.
 /// </summary>
 public static class BackupPlanner
 {
-    /// <summary>Backups in each namespace at a time. Restores are not limited.</summary>
+    /// <summary>The maximum number of concurrent backups per namespace. Restores are not limited.</summary>
     public const int MaxActive = 4;
 
-    /// <summary>The timeout for waiting in the queue, and for each step.</summary>
+    /// <summary>The timeout of each phase, including the wait in the queue.</summary>
     public static readonly TimeSpan PhaseTimeout = TimeSpan.FromHours(24);
 
-    /// <summary>The timeout for a job that uses the volume to end, or for availability limits to allow it.</summary>
+    /// <summary>How long to wait for a job that uses the volume to end, or for a budget to allow the stop.</summary>
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
-    /// <summary>Whether a worker must run restic in this phase. The first run prepares and prunes for all.</summary>
+    /// <summary>Whether a worker must run restic now. Only a group's first run prepares and prunes.</summary>
     public static bool HasStep(BackupRun run) => run.Error.Length == 0 && run.Phase switch
     {
         BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirst,
@@ -29,15 +29,16 @@ public static class BackupPlanner
         BackupPhase.Succeeded or BackupPhase.Failed => false,
     };
 
-    /// <summary>Attempts cover restarts of the agent and changes of leader. A restore command runs only once.</summary>
+    /// <summary>Retries allow for agent restarts and leader changes. A dump's import is never retried.</summary>
     public static bool MayAttempt(BackupRun run) => run.Attempts < (run.Phase == BackupPhase.Importing ? 1 : 4);
 
-    /// <summary>A restore takes no lock, so that it works on read-only storage. Pruning would move its data.</summary>
+    /// <summary>Pruning would move data that a restore is reading. A restore does not lock the repository, so that it
+    /// works on read-only storage.</summary>
     public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
         other => other.IsRestore && SharesRepository(run, other) && NeedsRepository(other));
 
     /// <summary>Advances one group. Restores go first, then volume backups, then cluster state backups.</summary>
-    /// <param name="hasWorker">whether a step of the run with this id has not ended yet</param>
+    /// <param name="hasWorker">whether a worker is still running restic for the run with this ID</param>
     /// <returns>one transaction; empty if nothing can advance</returns>
     public static ImmutableArray<Change> Decide(StateSnapshot state, DateTimeOffset now, Func<string, bool> hasWorker)
     {
@@ -58,12 +59,12 @@ public static class BackupPlanner
     {
         var transitions = new RunTransitions(state, run, now);
         var runs = transitions.Runs;
-        // An error is first copied to all runs (below), which stops their steps. The group fails once these have ended.
+        // An error is first copied to all runs (below), which cancels their workers. The group fails once those exit.
         if (runs.All(entry => entry.Error.Length > 0))
             return runs.Any(entry => hasWorker(entry.Id)) ? [] : transitions.Fail(run.Error);
         if (ErrorOf(run, transitions, restoring, now) is { } error)
             return [.. runs.Select(entry => Change.Update(entry with { Error = error }))];
-        // A waiting backup lets others use the repository. Wait for them: their pruning would lock it in the downtime.
+        // Wait for runs that took the repository meanwhile: their pruning would lock it while the tasks are stopped.
         if (IsWaitingBackup(run) && runs.Any(entry => IsRepositoryBusy(entry, started)))
             return [];
         if (AreAllStopping(runs))
@@ -115,7 +116,7 @@ public static class BackupPlanner
             or { Phase: BackupPhase.Queued, Group.Length: > 0 } // its snapshots are already chosen
             or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true };
 
-    /// <summary>Such a run may be waiting for the restore of another replica, so it must not block others.</summary>
+    /// <summary>A run that waits to stop its tasks must not block others: it may await a replica's restore.</summary>
     private static bool IsWaitingToStop(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
@@ -140,8 +141,8 @@ public static class BackupPlanner
     }
 
     /// <summary>
-    /// Pruning locks a repository exclusively, so a namespace's backups run serially. Other namespaces wait only
-    /// during the short preparation, because two concurrent initializations would damage the repository.
+    /// Pruning locks a repository exclusively, so backups of one namespace to one repository run serially. Other
+    /// namespaces wait only during Preparing, because two concurrent initializations would damage the repository.
     /// </summary>
     private static string? ReasonToStayQueued(BackupRun run, BackupRun[] started)
     {

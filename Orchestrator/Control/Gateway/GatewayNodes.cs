@@ -9,15 +9,15 @@ public static class GatewayNodes
     public static bool Includes(this GatewayPlacement gateway, Node node) =>
         gateway.Constraints.All(text => ParsedConstraints.Parse(text)?.Matches(node) == true);
 
-    /// <summary>An agent before version 0.4 would take ports 80 and 443 whatever the placement is.</summary>
+    /// <summary>Agents before version 0.4 ignore the placement, and would always bind ports 80 and 443.</summary>
     public static bool IsSupportedBy(this GatewayPlacement gateway, Node node) =>
         gateway.IsDefault || node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
 
-    /// <summary>Whether a task or standalone container publishes the TCP port there. It keeps the port.</summary>
+    /// <summary>Whether a task or container publishes the TCP port. The gateway does not take such a port.</summary>
     public static bool IsPublished(StateSnapshot state, Node node, uint port) =>
         !state.Unscoped.UsageOf(node.Id).IsFree(new HostPort(PortProtocol.Tcp, port));
 
-    /// <returns>why the node must not join or leave the gateway by this update; null if it may</returns>
+    /// <returns>why this update must not add the node to the gateway or remove it; null if it may</returns>
     public static string? ChangeProblem(StateSnapshot state, Node node, Node next)
     {
         var gateway = GatewayPorts.PlacementOf(state);
@@ -31,8 +31,8 @@ public static class GatewayNodes
                 + $"first make another node meet {string.Join(" and ", gateway.Constraints)}";
     }
 
-    /// <summary>A task that keeps a port of the gateway could not be restarted on its node.</summary>
-    /// <returns>why the gateway cannot start on the nodes that its constraints select, or null</returns>
+    /// <summary>Finds a task that publishes a gateway port, and so could not restart on a gateway node.</summary>
+    /// <returns>the error message; null if there is no conflict</returns>
     public static string? HostPortConflict(StateSnapshot state, GatewayPlacement gateway, IEnumerable<Node> nodes) => (
         from node in nodes
         where !gateway.Constraints.IsEmpty && !node.IsDown && gateway.Includes(node)

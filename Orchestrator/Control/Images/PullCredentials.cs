@@ -9,14 +9,15 @@ namespace Orchestrator.Control.Images;
 /// <summary>Chooses a service's registry login: from --with-registry-auth, or else imagePullSecrets. Pure.</summary>
 public static class PullCredentials
 {
-    /// <summary>Pull secrets are parsed for each task that is assigned.</summary>
+    /// <summary>Limits the cost of parsing the pull secrets, which happens for every task assignment.</summary>
     private const int MaxSecretBytes = 64 * 1024;
     private const int MaxSecrets = 16;
 
     /// <returns>the X-Registry-Auth header for one of the images; empty if there is none</returns>
     public static string For(StateSnapshot state, Service service, params IEnumerable<string> images)
     {
-        var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth) // a copy may be outdated
+        // Credentials that were copied from a pull secret may be outdated, so the secret itself is read instead.
+        var stored = service.RegistryAuth.Length == 0 || IsCopy(service.RegistryAuth)
             ? ""
             : RegistryCredentials.HeaderForAny(images, service.RegistryAuth);
         var names = SpecReferences.Of(service.Spec, ReferenceKind.PullSecret);
@@ -28,7 +29,8 @@ public static class PullCredentials
             .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;
     }
 
-    /// <summary>Copies the pull secret's login into the service while version 0.3, which needs it, may lead.</summary>
+    /// <summary>Version 0.3 cannot read pull secrets. While such a manager may become the leader, this copies the
+    /// secret's credentials into the service.</summary>
     public static Service WithLegacyLoginCopy(StateSnapshot state, Service service)
     {
         if (IsCopy(service.RegistryAuth))

@@ -31,7 +31,6 @@ internal sealed class PlacementBranch(int[] positions)
         return child;
     }
 
-    /// <summary>Switches to the group, and discards the state of the previous one.</summary>
     public void BeginGroup(long group)
     {
         if (_group == group)

@@ -10,7 +10,7 @@ public sealed class BlockedStops(StateSnapshot state)
     private readonly AvailabilityGate _gateWithoutTime = new(state, default);
     private readonly Dictionary<ServiceId, Rollout> _rollouts = [];
 
-    /// <returns>null unless the task waits for the <see cref="AvailabilityGate"/>, which enforces budgets</returns>
+    /// <returns>why the task may not stop yet; null if it need not stop, or nothing blocks it</returns>
     public string? ReasonOf(ServiceTask task)
     {
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
@@ -19,14 +19,15 @@ public sealed class BlockedStops(StateSnapshot state)
         var unmet = UnfitTasks.UnmetConstraint(state, task);
         if (unmet is not null && UnfitTasks.IsKeptByBudget(state, task))
             return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
-        var isLeaving = needsUpdate || unmet is not null || task.Eviction is { IsGraceful: true };
-        return isLeaving ? RefusalOf(task, service) : null;
+        var mustStop = needsUpdate || unmet is not null || task.Eviction is { IsGraceful: true };
+        return mustStop ? GateReasonOf(task, service) : null;
     }
 
-    private string? RefusalOf(ServiceTask task, Service service)
+    /// <summary>Queries the <see cref="AvailabilityGate"/>, which works like the Kubernetes eviction API.</summary>
+    private string? GateReasonOf(ServiceTask task, Service service)
     {
         var gate = GateOf(service);
-        // A drain has the strictest rules, so a task that passes them passes those of the other causes.
+        // A drain has the strictest rules. If they allow the stop, so do the rules of every other cause.
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
         if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtectedFromDrain(state, task))
@@ -45,7 +46,7 @@ public sealed class BlockedStops(StateSnapshot state)
         return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
     }
 
-    /// <returns>null unless every task that the update has yet to replace waits</returns>
+    /// <returns>why the update is blocked; null if any outdated task can still be replaced</returns>
     public string? ReasonOfUpdate(Service service)
     {
         if (GlobalTasks.ReasonToHoldUpdate(state, service) is { } missingNode)
@@ -63,8 +64,8 @@ public sealed class BlockedStops(StateSnapshot state)
         return reason;
     }
 
-    /// <summary>Only database cluster members have timed waits, so only their gate needs a time.</summary>
-    /// <remarks>A task changes when such a wait ends, so the latest change serves as the current time.</remarks>
+    /// <summary>Only the wait for another member of a database cluster has a timeout, and so needs a clock.</summary>
+    /// <remarks>A task is updated when such a wait ends, so the latest update time serves as the clock.</remarks>
     private AvailabilityGate GateOf(Service service) => DatabasePeers.IsCandidate(state, service)
         ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
             .Max(meta => meta.UpdatedAt))
@@ -74,7 +75,7 @@ public sealed class BlockedStops(StateSnapshot state)
     {
         if (_rollouts.TryGetValue(service.Id, out var known))
             return known;
-        // The plan is only read, so it needs neither the time nor IDs.
+        // This plan is never applied, so it gets a dummy time and a dummy ID generator.
         var plan = new TaskPlan(new(state, default, new(static _ => { })), service.Id);
         var progress = new UpdateProgress(plan, service);
         return _rollouts[service.Id] = new(progress, progress.Successors());

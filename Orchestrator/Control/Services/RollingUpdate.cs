@@ -6,20 +6,20 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces running tasks that have an outdated template or must move to another node. A slot (replica) briefly has two
-/// tasks: the old one stops only when its successor is prepared (Docker's task state Ready), so a failed image pull
-/// stops no task. The update's parallelism (the allowance) limits the concurrent slots. The availability gate must
-/// admit each stop, like a PodDisruptionBudget. <see cref="SlotPhase"/> explains each case.
+/// Replaces running tasks that have an outdated template or must move to another node. A slot is one replica, and
+/// briefly has two tasks. The old task stops only after its successor is prepared (Docker's task state Ready), so a
+/// failed image pull stops no task. The update's parallelism limits how many slots are replaced at once. Each stop
+/// needs the approval of the availability gate, which enforces disruption budgets. See <see cref="SlotPhase"/>.
 /// </summary>
 internal static class RollingUpdate
 {
     /// <summary>How long a move waits for its replacement to get a node.</summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The wait after an abandoned move, whose obstacle rarely disappears quickly.</summary>
+    /// <summary>How long a task stays after its move was cancelled, because the cause usually persists.</summary>
     private static readonly TimeSpan MoveCooldown = TimeSpan.FromMinutes(5);
 
-    /// <summary>A removed service's task is polled, because its end triggers no other reconciliation.</summary>
+    /// <summary>The exit of a removed service's task does not trigger this reconciliation, so it is polled.</summary>
     private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
 
     public static void Apply(TaskPlan plan, UpdateProgress progress)
@@ -27,21 +27,24 @@ internal static class RollingUpdate
         var slots = LeavingSlot.Classify(plan, progress);
         if (slots.Length == 0)
             return;
-        var allowance = UpdateAllowance.Of(plan, progress, slots);
+        var quota = UpdateAllowance.Of(plan, progress, slots);
         var replacedSlots = new HashSet<TaskSlot>();
         var futureGate = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
-            if (slot.Phase is not (SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor))
+        {
+            var needsSuccessor = slot.Phase is SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor;
+            if (!needsSuccessor)
                 AdvanceReplacement(plan, progress, slot, replacedSlots);
-            else if (!replacedSlots.Contains(slot.Key) && allowance.Allows(slot) && WouldAdmitStop(slot))
+            else if (!replacedSlots.Contains(slot.Key) && quota.Allows(slot) && WouldAdmitStop(slot))
             {
                 CreateSuccessor(plan, progress, slot, replacedSlots);
-                allowance = allowance.After(slot, progress);
+                quota = quota.After(slot, progress);
                 if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
                     plan.TryStop(slot.Old, slot.Cause);
             }
+        }
 
-        // If the availability gate would keep the old task running, its successor would only be removed again.
+        // No successor is created if the gate would reject the old task's stop, since it would only be removed again.
         bool WouldAdmitStop(LeavingSlot slot) =>
             !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureGate.Value);
     }
@@ -93,26 +96,27 @@ internal static class RollingUpdate
             // A node can start a task by itself once its predecessor on that node has stopped.
             if (LocalHandovers.HasStarted(task))
                 plan.AllowStart(task, after: null);
-            var after = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
-            var isSlotBlocked = occupied.Contains(task.SlotKey) && after is null;
+            var predecessor = occupied.Contains(task.SlotKey) ? handovers.PredecessorOf(task) : null;
+            var isSlotBlocked = occupied.Contains(task.SlotKey) && predecessor is null;
             var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task); // as in a StatefulSet
             if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
-            else if (!progress.IsSingleWriter(task) || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, after))
-                plan.AllowStart(task, after);
+            else if (!progress.IsSingleWriter(task)
+                || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, predecessor))
+                plan.AllowStart(task, predecessor);
             else if (task.Status.State == TaskState.Ready)
                 plan.WakeAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
         }
     }
 
-    /// <summary>Unlike an update, draining a task whose data is on the node respects a budget of 0.</summary>
+    /// <summary>A drain does not stop a task with local data if its disruption budget is 0. An update does.</summary>
     private static bool TryStopStranded(TaskPlan plan, LeavingSlot slot) => slot.IsDrainedWithData(plan)
         ? !NodeFitness.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
         : TryStop(plan, slot);
 
-    /// <summary>Only unmet constraints record a reason here. Other causes are in the eviction or the update.</summary>
+    /// <summary>Records the reason for an unmet constraint. For other causes, the eviction or update has it.</summary>
     private static bool TryStop(TaskPlan plan, LeavingSlot slot) => slot.Cause == StopCause.Constraints
         ? plan.TryEvict(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
@@ -156,7 +160,7 @@ internal static class RollingUpdate
     }
 
     /// <summary>Removes a successor that has not started, instead of letting it await the availability gate.</summary>
-    /// <remarks>It would miss the update deadline, and use the parallelism that another slot's repair needs.</remarks>
+    /// <remarks>While waiting, it would miss the update deadline and use up parallelism that repairs need.</remarks>
     private static void RemoveUnstarted(TaskPlan plan, ServiceTask? successor)
     {
         if (successor is { Desired: TaskState.Ready })
@@ -188,14 +192,15 @@ internal static class RollingUpdate
     private static bool IsPrepared(ServiceTask successor) =>
         successor.Status.State is >= TaskState.Ready and <= TaskState.Running;
 
-    /// <summary>The task should stop but has not. On a lost node, it counts only if it must not run twice.</summary>
+    /// <summary>The task should stop but has not. A lost node's task counts only if it must never run twice.</summary>
     public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
         && (!NodeFitness.IsLost(state, task) || NodeFitness.MayStillRun(state, task));
 
-    /// <summary>The task will stop once its successor is prepared.</summary>
-    /// <remarks>An unstarted task alone in its slot, as after a restart during a canary, would await itself.</remarks>
+    /// <summary>The update order is stop-first, so the task will stop once its successor is prepared.</summary>
+    /// <remarks>False for an unstarted task that is alone in its slot, as after a restart during a canary update. That
+    /// task would otherwise wait for itself.</remarks>
     private static bool WillStopFirst(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
         && progress.StopsFirst(task)

@@ -44,7 +44,7 @@ internal sealed class StateBuilder
         return value is not null;
     }
 
-    /// <summary>Stores the object, unless its name or a claim (a unique key such as a port) is taken.</summary>
+    /// <summary>Stores the object, unless another one has its name or one of its unique keys, such as a port.</summary>
     /// <param name="old">the stored object; null if it is new</param>
     /// <param name="meta">replaces the object's metadata</param>
     public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
@@ -64,7 +64,7 @@ internal sealed class StateBuilder
         return null;
     }
 
-    /// <summary>Refuses conflicting HTTP routes. Not for loading, which must accept what was stored.</summary>
+    /// <summary>Rejects conflicting HTTP routes. Loading skips this check: it must accept all stored state.</summary>
     public Refusal? CheckRoutes(IStoreObject? old, IStoreObject value)
     {
         if (Format < Formats.Gateway || value is not (Service or GatewaySettings))
@@ -168,7 +168,8 @@ internal sealed class StateBuilder
         return null;
     }
 
-    /// <summary>Consecutive tasks usually have the same message. Until they start, the whole status is equal.</summary>
+    /// <summary>Saves memory by reusing the previous task's status or message if equal. Consecutive tasks usually have
+    /// the same message and, until they start, the same status.</summary>
     private TaskStatus Deduplicate(TaskStatus status)
     {
         if (status.Message != _lastStatus?.Message)
@@ -184,7 +185,7 @@ internal sealed class StateBuilder
             return true;
         var isUsedByDomain = Format >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
             && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
-        // Claims also index references: each user of an object has a key with that object's prefix.
+        // The claim table also indexes references: each object that refers to this one has a key with this prefix.
         return isUsedByDomain || (Claim.DeletionBlockingPrefixOf(stored) is { } prefix && _claims.HasAny(prefix));
     }
 

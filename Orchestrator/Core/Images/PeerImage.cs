@@ -3,13 +3,13 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// A service's image, pinned to a digest, that a node cannot pull and so copies from other nodes. <c>docker save</c>
-/// omits the manifest that the digest identifies, so a copy cannot be verified. Only this service may therefore use it.
+/// A digest-pinned image that a node cannot pull, and therefore copies from other nodes. <c>docker save</c> omits the
+/// manifest that the digest identifies, so the copy cannot be verified. Only the given service may therefore use it.
 /// </summary>
 /// <param name="Image">the reference as written in the spec</param>
 public sealed record PeerImage(ServiceId Service, string Image)
 {
-    /// <summary>The label of nodes that exchange copies, and isolate the layers of each namespace's images.</summary>
+    /// <summary>Marks the nodes that can copy images between them, and isolate image layers by namespace.</summary>
     public const string SupportLabel = PushedImage.LabelPrefix + "peers";
 
     private const string RequestPrefix = PushedImage.LabelPrefix + "requested.";
@@ -19,7 +19,7 @@ public sealed record PeerImage(ServiceId Service, string Image)
     public static bool CanBeCopied(string image) =>
         ImageName.TryParse(image, out var name) && name.Digest.Length > 0 && !PushedReference.IsPushed(image);
 
-    /// <summary>Whether an engine's tag names some service's copy of the image.</summary>
+    /// <summary>Whether the local tag belongs to a copy of the image, for any service.</summary>
     public static bool IsCopy(string tag, string image) => tag.Contains(TagPrefix, StringComparison.Ordinal)
         && CanBeCopied(image) && tag.EndsWith(image[^DigestDigits..], StringComparison.Ordinal);
 
@@ -34,7 +34,7 @@ public sealed record PeerImage(ServiceId Service, string Image)
     /// <summary>A node has this engine label while it waits for the copy.</summary>
     public KeyValuePair<string, string> ToLabel() => new($"{RequestPrefix}{Service.Value} {Image}", "true");
 
-    /// <summary>The copy's tag, one of the <see cref="PrivateImages"/>. A loaded image cannot have a digest.</summary>
+    /// <summary>The copy's namespace-private tag. It embeds the digest, which <c>docker load</c> cannot set.</summary>
     /// <param name="ns">the stored name of the service's namespace</param>
     public string NameInEngine(string ns)
     {

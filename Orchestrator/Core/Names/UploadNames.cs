@@ -4,15 +4,15 @@ namespace Orchestrator.Core.Names;
 public static class UploadNames
 {
     /// <summary>
-    /// The target prefix of a secret that holds a file bundle; a path in the container follows. The files are copied to
-    /// the volume that is mounted there. Without such a volume, they are mounted read-only.
+    /// Prefixes the target of a secret that holds a file bundle. The rest of the target is a path in the container. If
+    /// a volume is mounted at that path, the files are copied into it. Otherwise they are mounted read-only.
     /// </summary>
     public const string Target = "swarmnet.files:";
 
-    /// <summary>On a volume or secret: the project path that it replaces, such as <c>./data</c>.</summary>
+    /// <summary>Labels a volume or secret with the project path that it replaces, such as <c>./data</c>.</summary>
     public const string PathLabel = "swarmnet.path";
 
-    /// <summary>Describes a volume's last upload. It is a file in the volume, so moves and backups keep it.</summary>
+    /// <summary>The file that describes the last upload. It is in the volume, so moves and backups keep it.</summary>
     public const string Record = ".swarmnet-files";
 
     /// <summary>The prefix of a task's notice that the uploaded files were not copied to its volume.</summary>

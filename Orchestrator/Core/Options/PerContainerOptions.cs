@@ -3,8 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The <see cref="ServiceOptions"/> that concern one container: as service labels, the main one.</summary>
-/// <remarks>Another container has its own in <see cref="PodContainer.Options"/>.</remarks>
+/// <summary>The <see cref="ServiceOptions"/> that apply to a single container of a task.</summary>
+/// <remarks>Service labels set them for the main container, <see cref="PodContainer.Options"/> for others.</remarks>
 public static class PerContainerOptions
 {
     private static readonly ImmutableArray<string> ProbePrefixes =

@@ -2,7 +2,6 @@ namespace Orchestrator.Core.Primitives;
 
 public static class Semaphores
 {
-    /// <summary>Waits for the semaphore. Disposing the result releases it.</summary>
     public static async ValueTask<Permit> AcquireAsync(this SemaphoreSlim semaphore, CancellationToken ct)
     {
         await semaphore.WaitAsync(ct);

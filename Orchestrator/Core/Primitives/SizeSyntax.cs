@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Amounts of memory and CPU.</summary>
 public static class SizeSyntax
 {
     private const string Units = "kmgtp";

@@ -6,7 +6,7 @@ public static class StreamCopy
 {
     private const int BufferBytes = 256 * 1024;
 
-    /// <summary>Larger reads than <see cref="Stream.CopyToAsync(Stream)"/>, which passes on each 4 kB block.</summary>
+    /// <summary>Copies in large blocks. <see cref="Stream.CopyToAsync(Stream)"/> would write each 4 kB block.</summary>
     public static Task CopyAsync(Stream source, Stream target, CancellationToken ct) =>
         CopyAsync(source, target, observe: null, ct);
 

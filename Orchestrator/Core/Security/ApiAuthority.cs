@@ -29,7 +29,6 @@ public static class ApiAuthority
         AccessSettings settings, string user, DateTimeOffset now, DateTimeOffset expiresAt) =>
         Issue(settings, user, CertificateCheck.ClientAuthentication, names: null, now, expiresAt);
 
-    /// <param name="hosts">DNS names and IP addresses</param>
     /// <returns>the certificate with its private key</returns>
     public static X509Certificate2 IssueServer(
         AccessSettings settings, IEnumerable<string> hosts, DateTimeOffset now, DateTimeOffset expiresAt)

@@ -2,7 +2,6 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader;
 
-/// <summary>Duplex streams from this manager to the agents.</summary>
 public interface INodeStreams
 {
     /// <returns>a stream whose request the agent has accepted; the caller disposes it</returns>

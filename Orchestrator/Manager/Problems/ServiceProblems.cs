@@ -21,7 +21,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     public const string Check = "services";
 
-    /// <summary>Limits the cost: each explanation examines every node.</summary>
+    /// <summary>Limits the scheduling diagnoses per evaluation, because each one examines every node.</summary>
     private const int MaxExplained = 20;
 
     private Explainer? _explainer;
@@ -38,7 +38,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>The arguments that name the service in a command.</summary>
     public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
 
-    /// <summary>A global service has tasks only on the nodes that could run them, so it can lack all of them.</summary>
+    /// <summary>Reports a global service that has no task, which happens when no node is eligible.</summary>
     private static Problem? OfUnplacedGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
@@ -59,7 +59,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
-        // A slot is one replica. A job has none to keep ready, so only its crash loops are reported.
+        // A slot is one replica. A job has no replicas to keep ready, so only its crash loops are reported.
         var slots = service.Spec.Mode.IsJob ? [] : desired.GroupBy(task => task.SlotKey).ToList();
         var ready = slots.Count(slot => slot.Any(IsReady));
         var finding = crashLoop is null
@@ -87,13 +87,13 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
 
-    /// <summary>Classifies a task that does not serve: false if it is still starting, or was meant to stop.</summary>
+    /// <summary>For an unready task: false if it is still starting normally, or was expected to exit.</summary>
     private bool IsStuck(ServiceTask task)
     {
         // An exit with code 0 and no restart is a problem only if the service has a domain or an ingress port.
         if (task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task))
-            return state.Service(task.ServiceId) is { } server
-                && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
+            return state.Service(task.ServiceId) is { } service
+                && (GatewayOptions.Domains.IsSet(service.Spec) || !service.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
         // A volume operation excuses a slow start, but not the failures above.
@@ -113,12 +113,12 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
     }
 
-    /// <summary>A backup, restore or move locks (holds) a volume, and has its own timeouts and problems.</summary>
+    /// <summary>A backup, restore or move locks the volume, and reports its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
         task.Suspension is not null || task.IsIsolated || VolumeHolds.EvictedByHold(task)
-        || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeHeld(task));
+        || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeLocked(task));
 
-    private bool IsAnyVolumeHeld(ServiceTask task) =>
+    private bool IsAnyVolumeLocked(ServiceTask task) =>
         state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(copy => copy.Hold is not null);
 
     private string? CrashLoopOf(ServiceTask task)
@@ -179,7 +179,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return DebugHint(service);
         _explainer ??= new Explainer(state, now);
         var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Rejections;
-        // Prefer the refusal of the volume's node: the other nodes merely lack the volume.
+        // Prefer the reason why the volume's node was rejected. The other nodes merely lack the volume.
         var refusal = refusals.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
             .FirstOrDefault();
         return refusal is null

@@ -34,7 +34,7 @@ internal sealed class ResticSession(
             await reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _input.Writer.TryComplete();
             await SendAsync(new ResticReport { Result = result }, lifetime.Token);
-            // Closing first could discard the result.
+            // Wait for the leader to close the stream. Closing it first could discard the result.
             await receiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
@@ -55,7 +55,7 @@ internal sealed class ResticSession(
     {
         try
         {
-            // A version check has no stall limit of its own.
+            // A version check request has no stall timeout, so the heartbeat timeout applies.
             var stallLimit =
                 request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.HeartbeatTimeout;
             var program = ResticProgram.Find(searchPath);
@@ -147,14 +147,14 @@ internal sealed class ResticSession(
         await RequireNotWipedAsync(ct);
     }
 
-    /// <summary>Fails if all files were deleted and recreated since the volume last had data: it was wiped.</summary>
+    /// <summary>Fails if the volume was wiped: all its files were created after it last had data.</summary>
     private async Task RequireNotWipedAsync(CancellationToken ct)
     {
         if (request.HadDataAt is not { } since || volumes is null)
             return;
         try
         {
-            // The size limit of a dump does not apply to the volume's files.
+            // Files of at least this total size do not count as wiped. A dump's minimum size does not apply to files.
             var limit = request is { Operation: not ResticOperation.BackUpStream, MinDumpBytes: > 0 }
                 ? request.MinDumpBytes
                 : long.MaxValue;
@@ -190,8 +190,8 @@ internal sealed class ResticSession(
         {
             while (true)
             {
-                using var lease = new CancellationTokenSource(ResticStreamRequest.HeartbeatTimeout, time);
-                using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Token);
+                using var timeout = new CancellationTokenSource(ResticStreamRequest.HeartbeatTimeout, time);
+                using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
                 if (await FrameStream.ReadFrameAsync<ResticInput>(
                     stream, ResticStreamRequest.MaxFrameBytes, linked.Token) is not { } frame)
                     return;
@@ -205,7 +205,7 @@ internal sealed class ResticSession(
         }
     }
 
-    /// <param name="stop">ends the reports between two frames</param>
+    /// <param name="stop">ends the loop without interrupting a frame that is being sent</param>
     private async Task ReportAsync(CancellationToken stop, CancellationToken ct)
     {
         while (true)
@@ -218,7 +218,7 @@ internal sealed class ResticSession(
             }
             catch (IOException)
             {
-                Cancel(); // the receiver may be waiting for restic, and would not notice
+                Cancel(); // ReceiveAsync may be blocked on restic's input, and would not notice the broken stream
                 return;
             }
         }

@@ -22,7 +22,6 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
     private readonly JoinClient _client = new(agent.Clock);
     private readonly Signal _settingsChanged = new(agent.Clock);
 
-    /// <summary>Call it when the session settings have changed.</summary>
     public void Wake() => _settingsChanged.Set();
 
     public async Task RunAsync(CancellationToken ct)

@@ -5,7 +5,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Clustering;
 
-/// <summary>The cluster's resource weights for the usage strategy.</summary>
 internal static class UsageWeightsFlag
 {
     public const string Name = "--usage-weights";

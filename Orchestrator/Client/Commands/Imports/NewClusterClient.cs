@@ -42,7 +42,6 @@ internal static class NewClusterClient
         };
     }
 
-    /// <summary>Only the nodes, tasks and containers.</summary>
     public static async Task<NewCluster> ReadClusterTasksAsync(this ApiClient api, CancellationToken ct)
     {
         var nodes = await api.ListNodesAsync(null, ct);

@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>kubectl's everyday verbs.</summary>
 internal static class KubectlCommands
 {
     public static CommandEntry[] Entries =>

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Watches a draining node until no task runs on it. A budget is like a PodDisruptionBudget.</summary>
+/// <summary>Watches a draining node until no task runs on it.</summary>
 internal static class DrainWatcher
 {
     private const int MaxListed = 5;
@@ -15,7 +15,7 @@ internal static class DrainWatcher
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Longer than the default drain deadline, so that only tasks that outlast it count as blocked.</summary>
-    /// <remarks>The deadline spares only tasks that have both a volume and a budget.</remarks>
+    /// <remarks>Only tasks with both a volume and a disruption budget keep running after that deadline.</remarks>
     private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
@@ -60,7 +60,7 @@ internal static class DrainWatcher
         + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
         + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
 
-    /// <summary>A denial in any namespace is an error, because tasks may remain there.</summary>
+    /// <summary>Fails if access to any namespace is denied, because tasks may remain there.</summary>
     public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
         IReadOnlyList<NamespaceView> namespaces, NodeDto node, CancellationToken ct)
     {
@@ -78,7 +78,7 @@ internal static class DrainWatcher
         where reason is not null
         select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {reason}").FirstOrDefault();
 
-    /// <summary>A node that is down reports nothing, so its tasks count as gone once they should stop.</summary>
+    /// <summary>A down node reports no status, so its tasks count as gone once their desired state is final.</summary>
     internal static bool Remains(TaskDto task, NodeDto node) =>
         !TerminalStates.Contains(task.Status.State)
         && !(node.Status.State == "down" && TerminalStates.Contains(task.DesiredState ?? ""));
@@ -89,7 +89,7 @@ internal static class DrainWatcher
         foreach (var (view, row) in tasks.Where(task => task.Row.Task.ServiceId is not null)
             .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
         {
-            // A stopping task may be the last of a removed service, which could then no longer be looked up.
+            // Skip the lookup for a stopping task: its service may have been removed, and the request would fail.
             var all = TerminalStates.Contains(row.Task.DesiredState ?? "")
                 ? []
                 : await TaskListing.RowsAsync(view.Run, [new("service", row.Task.ServiceId!)], named: true, ct);

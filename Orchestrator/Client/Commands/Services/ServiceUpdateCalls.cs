@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Scheduling;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Sends a service spec, prints the warnings of the response, and adds hints to errors.</summary>
 internal static class ServiceUpdateCalls
 {
     /// <param name="auth">credentials for the image's registry; null keeps the stored ones</param>
@@ -49,7 +48,6 @@ internal static class ServiceUpdateCalls
             run.Error.WriteLine($"Warning: {warning}");
     }
 
-    /// <summary>Suggests host mode when the routing mesh is unavailable.</summary>
     private static async Task<T> WithPublishHintAsync<T>(ServiceSpecDto spec, Func<Task<T>> send)
     {
         try

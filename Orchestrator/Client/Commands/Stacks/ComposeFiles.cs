@@ -4,7 +4,6 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Selects and reads the Compose files of a command, and reports their problems.</summary>
 internal static class ComposeFiles
 {
     public const string Profiles = "--profile";

@@ -33,7 +33,7 @@ internal static class StackRollback
         return await RunStepwiseAsync(run, stack, plan, timeout, ct);
     }
 
-    /// <summary>One transaction. It names the revision, so that a retry cannot undo the first attempt.</summary>
+    /// <summary>Rolls back in one transaction. The revision is explicit, so a retry cannot undo the rollback.</summary>
     /// <returns>null if the rollback exceeds one Raft log entry</returns>
     private static async Task<StackRollbackDto?> TrySubmitAsync(
         Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
@@ -66,7 +66,7 @@ internal static class StackRollback
         return exitCode;
     }
 
-    /// <summary>Sends the changes one by one, for managers before 0.5 or a rollback above one log entry.</summary>
+    /// <summary>Sends each change separately, if a manager is older than 0.5 or one log entry is too small.</summary>
     private static async Task<int> RunStepwiseAsync(
         Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {
@@ -80,7 +80,7 @@ internal static class StackRollback
         if (exitCode != ExitCode.Ok)
             return exitCode;
         await SendAsync(run, stack, plan with { Changes = deferred }, ct);
-        // Until then, repeating the command continues this rollback instead of undoing it.
+        // Until the revision is finished, repeating the command continues this rollback instead of undoing it.
         await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
         return exitCode;
     }
@@ -122,7 +122,7 @@ internal static class StackRollback
         // Only the removals at the end of the plan can be deferred without reordering it.
         var removals = plan.Changes.Reverse().TakeWhile(change => change.Action == StackChangeDto.Remove)
             .Where(change => change.Kind == StackChangeDto.Service).Reverse().ToList();
-        // The plan has no specs, so a service that is created again may need a removed one's DNS name or data.
+        // A recreated service may need a removed one's DNS name or data. The plan has no specs to rule that out.
         if (run.IsOn("--detach") || removals.Count == 0
             || plan.Changes.Any(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Create }))
             return [];

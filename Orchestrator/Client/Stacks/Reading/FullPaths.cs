@@ -2,8 +2,8 @@ using Orchestrator.Client.Stacks.Planning;
 
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Makes the paths of merged files from other folders absolute: each is relative to its own file.</summary>
-/// <param name="folder">the base folder of the merged file; empty if unknown</param>
+/// <summary>Makes the paths in a merged Compose file absolute if they came from a file in another folder.</summary>
+/// <param name="folder">paths relative to this folder stay relative; empty to make all paths absolute</param>
 internal sealed class FullPaths(string folder)
 {
     private const string Mounts = "services.*.volumes";

@@ -14,7 +14,6 @@ internal sealed class ProjectVariables(
     /// <summary>Adds the variables of env files, with lower precedence than the current ones.</summary>
     /// <param name="files">full paths</param>
     /// <param name="origin">the location that refers to the files</param>
-    /// <param name="areRequired">a missing file is an error</param>
     public ProjectVariables WithFiles(
         ImmutableArray<string> files, SourceLocation origin, SourceFiles sources, ProblemList problems,
         bool areRequired = false)

@@ -8,28 +8,27 @@ public sealed class RebalancingController : IController
 {
     private const string All = "all";
 
-    /// <summary>Across all services.</summary>
-    private const int MaxMovesInProgress = 5;
+    private const int MaxConcurrentMovesInCluster = 5;
 
-    /// <summary>The dry run's limit. Higher, so that a node is not missed when the ranking by load jitters.</summary>
+    /// <summary>Higher than the real limit, so that jitter in the load ranking hides no overloaded node.</summary>
     private const int MaxDryRunMoves = 50;
 
-    /// <summary>How long node states must be stable first, because nodes often return together.</summary>
+    /// <summary>Rebalancing waits this long after a node's state changes, since nodes often return together.</summary>
     private static readonly TimeSpan StableTime = TimeSpan.FromSeconds(30);
 
-    /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
+    /// <summary>Usage samples do not trigger a reconciliation, so node load is polled.</summary>
     private static readonly TimeSpan LoadCheckPeriod = TimeSpan.FromSeconds(30);
 
-    /// <summary>A task leaves a node for its load only if every check for this long found such a move.</summary>
+    /// <summary>Tasks are moved off a node only after every check for this long has found it overloaded.</summary>
     private static readonly TimeSpan MinOverloadTime = TimeSpan.FromMinutes(2);
 
-    /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
-    private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
+    /// <summary>Younger tasks are not moved for load, so that a fluctuating load causes few restarts.</summary>
+    private static readonly TimeSpan MinTaskAge = TimeSpan.FromMinutes(5);
 
-    /// <summary>Since when each dry run has moved a task off the node for its load. A new leader starts over.</summary>
+    /// <summary>When each node's current overload began. Only in memory, so a new leader starts over.</summary>
     private Dictionary<NodeId, DateTimeOffset> _overloadedSince = [];
 
-    /// <summary>Whether a service had opted in at the last decision. Otherwise no task matters.</summary>
+    /// <summary>Whether any service had opted in at the last decision. If not, task changes are ignored.</summary>
     private bool _hasOptedIn = true;
 
     public string Name => "rebalancing";
@@ -57,9 +56,9 @@ public sealed class RebalancingController : IController
         ReconcileContext context, Service[] services, Dictionary<NodeId, DateTimeOffset> overloadedSince)
     {
         var (state, now) = (context.State, context.Now);
-        var scope = new RebalanceScope(services, MaxMovesInProgress, WithLocalData: false)
+        var scope = new RebalanceScope(services, MaxConcurrentMovesInCluster, WithLocalData: false)
         {
-            IncludesAbandoned = false, MinAge = MinAge,
+            IncludesAbandoned = false, MinAge = MinTaskAge,
         };
         Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
         if (byUsage.Length > 0)
@@ -77,7 +76,7 @@ public sealed class RebalancingController : IController
         return new(transactions, hasTemporaryObstacle ? now + StableTime : CooldownEnd(state, services, now));
     }
 
-    /// <summary>A dry run, which records the nodes that a task would leave because of their load.</summary>
+    /// <summary>Plans moves as a dry run. A node is overloaded if the plan moves a task off it for load.</summary>
     private void TrackOverload(
         ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
     {

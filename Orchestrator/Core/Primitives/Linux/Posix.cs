@@ -5,7 +5,7 @@ namespace Orchestrator.Core.Primitives.Linux;
 
 #pragma warning disable IDE1006 // The names are those of the manual pages.
 
-/// <summary>C library calls that the client may also use on macOS. None may be variadic: arm64 macOS differs.</summary>
+/// <summary>libc calls that also work on macOS. None may be variadic: arm64 macOS has another ABI for those.</summary>
 public static partial class Posix
 {
     public const short POLLIN = 1, POLLOUT = 4;
@@ -19,7 +19,7 @@ public static partial class Posix
     [LibraryImport("libc", SetLastError = true)]
     public static partial nint write(int fd, ReadOnlySpan<byte> buffer, nint count);
 
-    /// <summary>.NET's own flush returns normally when this call fails.</summary>
+    /// <summary>Called directly, because .NET's own flush ignores fsync errors.</summary>
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fsync(SafeFileHandle file);
 

@@ -13,18 +13,18 @@ internal sealed class TlsInfoMapper
     public ClusterTrust Write(Cluster? cluster)
     {
         var (root, next) = (cluster?.CaCertificate ?? "", cluster?.Rotation?.CaCertificate ?? "");
-        var known = _last;
-        return known.Root == root && known.Next == next ? known : _last = new ClusterTrust(root, next);
+        var cached = _last;
+        return cached.Root == root && cached.Next == next ? cached : _last = new ClusterTrust(root, next);
     }
 }
 
 /// <summary>
-/// The <c>TLSInfo</c> of the cluster and its nodes. Docker's client waits until all of them are equal, so a node that
-/// is down shows the cluster's: the node gets that CA when it returns.
+/// The <c>TLSInfo</c> of the cluster and its nodes. After a CA rotation, Docker's client waits until all are equal. A
+/// down node therefore reports the cluster's value. It receives the new CA when it returns.
 /// </summary>
 internal sealed class ClusterTrust
 {
-    private readonly string _newest;
+    private readonly string _newestFingerprint;
 
     /// <summary>For a node whose certificate is not from the new CA yet.</summary>
     private readonly TlsInfoDto _notRenewed;
@@ -35,7 +35,7 @@ internal sealed class ClusterTrust
     {
         (Root, Next) = (root, next);
         var issuer = next.Length > 0 ? next : root;
-        _newest = PemText.Fingerprint(issuer);
+        _newestFingerprint = PemText.Fingerprint(issuer);
         OfCluster = Read(root, issuer);
         _notRenewed = Read(root, root);
     }
@@ -49,9 +49,9 @@ internal sealed class ClusterTrust
     public TlsInfoDto Of(Node node)
     {
         if (Next.Length > 0)
-            return node.Tls?.Issuer == _newest ? OfCluster : _notRenewed;
+            return node.Tls?.Issuer == _newestFingerprint ? OfCluster : _notRenewed;
         // A node that still trusts an old CA must differ from the cluster, so that the client keeps waiting.
-        return !node.IsDown && node.Tls is { } tls && tls.Roots.Any(root => root != _newest)
+        return !node.IsDown && node.Tls is { } tls && tls.Roots.Any(root => root != _newestFingerprint)
             ? OfCluster with { TrustRoot = null }
             : OfCluster;
     }

@@ -13,9 +13,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>
-/// Docker's routes for volumes. On a cluster, several nodes may have a copy of a volume: <c>NODE/NAME</c> names one,
-/// and the current copy is the one that tasks use. An unplaced volume exists only in the cluster's state, on no node
-/// yet, like a PersistentVolumeClaim that waits for its first consumer.
+/// Docker's volume API. In a cluster, several nodes may have a Docker volume for one name. Each is called a copy, and
+/// <c>NODE/NAME</c> selects one. The current copy is the one that tasks mount. An unplaced volume exists only in the
+/// cluster state, like a PersistentVolumeClaim that waits for its first consumer.
 /// </summary>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {
@@ -30,12 +30,12 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     }
 
     private Task RouteAsync(
-        HttpContext http, Func<HttpContext, EngineView, Task> merged,
+        HttpContext http, Func<HttpContext, EngineView, Task> onCluster,
         Func<HttpContext, NodeEngine, Task>? onHost = null) =>
         context.Engines.For(http) switch
         {
             { IsCluster: false, Engines: [var local] } => onHost?.Invoke(http, local) ?? local.ForwardAsync(http),
-            var view => merged(http, view),
+            var view => onCluster(http, view),
         };
 
     private async Task InspectOnHostAsync(HttpContext http, NodeEngine engine)
@@ -58,7 +58,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     {
         var filters = ListFilters.Unchecked(http);
         var target = EngineFilters.TargetOf(http, filters);
-        var (found, missing) = await view.FilterByNode(filters[EngineFilters.Node])
+        var (found, unreachable) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         var owners = OwnersOf(view, found, isFiltered: filters.Keys.Any(key => key != EngineFilters.Node));
         // Compose compares these names with its containers' mounts, and recreates a container if they differ.
@@ -72,17 +72,17 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                 placed.Add(WithNode(volume, engine));
             }
         // The volumes of unreachable nodes come from their last reports. UnplacedVolume only serves to format them.
-        var lastKnown = missing.SelectMany(node => ReportedNames(node.Engine)
+        var lastKnown = unreachable.SelectMany(node => ReportedNames(node.Engine)
             .Select(name => new UnplacedVolume { Name = ListedName(name, node.Engine), Driver = "Host Down" })
             .Where(volume => filters["dangling"].Count == 0 && Matches(filters, volume)));
         var withoutEngine = lastKnown.Concat(UnplacedToList(view, filters, placed));
         await JsonTree.RespondAsync(http, new JsonObject
         {
             ["Volumes"] = placed.Concat(withoutEngine.Select(ToDockerJson)).ToJson(),
-            ["Warnings"] = missing.IsEmpty ? null : missing.Select(node => node.Error).ToJson(),
+            ["Warnings"] = unreachable.IsEmpty ? null : unreachable.Select(node => node.Error).ToJson(),
         });
 
-        // A listed name must identify this volume in the client's next request.
+        // An ambiguous name gets the node as a prefix, so that the client can use it in its next request.
         string ListedName(string name, NodeEngine engine) =>
             owners[name].Any(other => other != engine) || ResolvesToOtherCopy(view, name, engine)
                 ? $"{engine.Name}/{name}"
@@ -103,7 +103,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             .Where(_ => filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", on => on is "true" or "1"));
     }
 
-    /// <summary>The engines by the names of their volumes. A node's last report completes a partial list.</summary>
+    /// <summary>The engines by volume name. A node's last report is added if its list is filtered or missing.</summary>
     private static ILookup<string, NodeEngine> OwnersOf(
         EngineView view, ImmutableArray<(NodeEngine Engine, JsonNode Value)> lists, bool isFiltered)
     {
@@ -143,7 +143,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         await engine.ForwardAsync(http, body: body);
     }
 
-    /// <summary>Stores an unplaced volume. If the volume exists, it is returned, as on one engine.</summary>
+    /// <summary>Stores an unplaced volume. As in Docker, creating an existing volume returns that volume.</summary>
     private static async Task<JsonNode> CreateInClusterAsync(HttpContext http, EngineView view, JsonObject body)
     {
         var (name, manager, ct) = (body.Text("Name"), view.Manager!, http.RequestAborted);
@@ -160,7 +160,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             return WithNode(first.Value, first.Engine);
         if (Unplaced(view, name) is { } stored)
             return ToDockerJson(stored);
-        // With only one node, the placement need not wait.
+        // A single-node cluster has no placement to decide, so the volume is created at once.
         if (view.Engines is [var only] && CurrentCopies.Of(manager.Store.Current, name).Length == 0)
         {
             var created = await only.CallAsync(HttpMethod.Post, http.Target(), body, ct, http.Version());
@@ -176,10 +176,10 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     {
         if (driver == "local")
             return;
-        var (found, missing) = await view.CallAllAsync(
+        var (found, unreachable) = await view.CallAllAsync(
             engine => engine.GetAsync("/info", ct), EngineView.ListTimeout, ct);
         var drivers = found.SelectMany(info => info.Value.Field("Plugins").Texts("Volume"));
-        if (missing.IsEmpty && !drivers.Any(name => name == driver || name == $"{driver}:latest"))
+        if (unreachable.IsEmpty && !drivers.Any(name => name == driver || name == $"{driver}:latest"))
             throw ApiException.Missing($"volume plugin \"{driver}\" not found on any node: install it first");
     }
 

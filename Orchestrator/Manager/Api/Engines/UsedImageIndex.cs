@@ -3,31 +3,27 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Finds out whether the cluster still needs an image that a Docker engine lists or inspects. Pure.</summary>
+/// <summary>Finds the cluster's uses of an image, given a Docker engine's JSON for that image. Pure.</summary>
 internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 {
     private const int ShortIdDigits = 12;
 
-    /// <summary>A rollback needs a local image only if it was pushed to the nodes instead of a registry.</summary>
+    /// <summary>Uses by image name. An image kept for a rollback counts only if no registry has it (pushed).</summary>
     private readonly ILookup<string, UsedImage> _byName = used
         .Where(use => !use.IsForRollback || PushedReference.IsPushed(use.Image))
         .ToLookup(use => PushedReference.InEngine(use.Image));
 
-    private readonly UsedImage[] _byId =
-    [
-        .. used.Where(use => !use.IsForRollback && Digits(use.Image) is { Length: >= ShortIdDigits } id
-            && id.All(char.IsAsciiHexDigitLower)),
-    ];
+    /// <summary>Uses whose spec refers to the image by its ID, or by a prefix of it.</summary>
+    private readonly UsedImage[] _byId = [.. used.Where(use => !use.IsForRollback && IsImageId(use.Image))];
 
-    /// <summary>The containerd image store also lists digests as tags.</summary>
+    /// <summary>Omits untagged entries, and the digests that the containerd image store lists as tags.</summary>
     public static string[] TagsOf(JsonNode image) =>
         [.. image.Texts("RepoTags").Where(tag => !tag.StartsWith('<') && !tag.Contains('@'))];
 
-    public UsedImage? UseOf(JsonNode image) =>
-        image.Texts("RepoTags").Concat(image.Texts("RepoDigests")).SelectMany(UsesOf).FirstOrDefault()
-        ?? Array.Find(_byId, use => Digits(image.Text("Id")).StartsWith(Digits(use.Image), StringComparison.Ordinal));
+    public UsedImage? UseOf(JsonNode image) => UseByName(image)
+        ?? Array.Find(_byId, use => IdHex(image.Text("Id")).StartsWith(IdHex(use.Image), StringComparison.Ordinal));
 
-    /// <summary>An extra tag is safe to remove. Removing a repository's last tag also removes its digests.</summary>
+    /// <summary>The use that removing the name would break; null if the removal is safe.</summary>
     /// <param name="name">a tag, digest or id of the image</param>
     public UsedImage? BrokenByRemoving(string name, JsonNode image)
     {
@@ -35,15 +31,22 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
         var (repository, reference) = (names[0], names[^1]);
         if (tags.Length < 2 || !tags.Contains(reference))
             return UseOf(image); // the whole image would be removed
-        var isLastOfRepository = tags.Count(tag => ImageName.NamesOf(tag)[0] == repository) == 1;
-        return image.Texts("RepoDigests").Where(one => isLastOfRepository && ImageName.NamesOf(one)[0] == repository)
+        // Docker removes only this tag. If it is the repository's last tag, the repository's digests are removed too.
+        var isLastTag = tags.Count(tag => PrivateImages.RepositoryOf(tag) == repository) == 1;
+        return image.Texts("RepoDigests").Where(digest => isLastTag && PrivateImages.RepositoryOf(digest) == repository)
             .Prepend(reference).SelectMany(UsesOf).FirstOrDefault();
     }
+
+    private UsedImage? UseByName(JsonNode image) =>
+        image.Texts("RepoTags").Concat(image.Texts("RepoDigests")).SelectMany(UsesOf).FirstOrDefault();
 
     /// <summary>An image copied from another node has a generated tag, which is matched by the digest in it.</summary>
     private IEnumerable<UsedImage> UsesOf(string name) => _byName.Contains(name) || PrivateImages.OwnerOf(name) is null
         ? _byName[name]
         : _byName.Where(uses => PeerImage.IsCopy(name, uses.Key)).SelectMany(uses => uses);
 
-    private static string Digits(string id) => id.Replace("sha256:", "", StringComparison.Ordinal);
+    private static bool IsImageId(string reference) =>
+        IdHex(reference) is { Length: >= ShortIdDigits } hex && hex.All(char.IsAsciiHexDigitLower);
+
+    private static string IdHex(string id) => id.Replace("sha256:", "", StringComparison.Ordinal);
 }

@@ -16,8 +16,8 @@ internal sealed class SignInEndpoints(ApiContext context)
     private const string Path = "/swarmnet/v1/sign-in";
     private const string Kind = "sign-in";
 
-    /// <summary>Charged for every step, because anyone can make the manager send a request to the provider.</summary>
-    private readonly LoginLimiter _steps = new();
+    /// <summary>Counts successful requests too, because anyone can make the manager call the provider.</summary>
+    private readonly LoginLimiter _rateLimiter = new();
 
     public static bool Handles(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<SignInEndpoints>() is not null;
@@ -62,7 +62,7 @@ internal sealed class SignInEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
         if (manager.State.All(StoredKinds.IdentityProviders).GetValueOrDefault(name) is not { SignIn: true } provider)
             throw ApiException.Missing($"identity provider {name} does not exist, or offers no login");
-        // A manager of version 0.3 is still in the cluster, and FormatMigration has not marked the provider yet.
+        // Providers created by version 0.3 need this flag. FormatMigration sets it once all managers are upgraded.
         if (manager.State.Format < Formats.DataSafety)
             provider = provider with { AddsOfflineScope = true };
         if (http.Request.ContentLength is not <= RequestBody.SmallLimit)
@@ -70,7 +70,7 @@ internal sealed class SignInEndpoints(ApiContext context)
                 $"a Content-Length of at most {RequestBody.SmallLimit} is required");
         try
         {
-            _steps.Charge(http, manager.Time);
+            _rateLimiter.Charge(http, manager.Time);
         }
         catch (ApiException e)
         {

@@ -14,7 +14,6 @@ using Orchestrator.Manager.Api.Queues;
 
 namespace Orchestrator.Manager.Api.Quotas;
 
-/// <summary>Namespaces, with their quotas and queue settings.</summary>
 internal sealed class NamespaceEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/namespaces";
@@ -93,7 +92,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>The store does not check revisions and engine volumes, which a new namespace would inherit.</summary>
+    /// <summary>A new namespace of this name would inherit revisions and volumes, which the store ignores.</summary>
     private static void RequireNoLeftovers(StateSnapshot view, string name)
     {
         if (view.Revisions.Values.FirstOrDefault() is { } revision)
@@ -136,7 +135,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         };
     }
 
-    /// <summary>All queues' guarantees must fit the cluster, so the write fails if another namespace changes.</summary>
+    /// <summary>The sum of all guarantees must fit the cluster, so concurrent namespace writes must conflict.</summary>
     private static Change[] WithPreconditions(StateSnapshot state, Change change, NamespaceDto request)
     {
         if (request.Queue?.Guarantees is not { Count: > 0 })

@@ -7,23 +7,24 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>Issues and renews the certificates that services' domains require (demands), like cert-manager.</summary>
+/// <summary>Issues and renews the certificates for the domains of services, like cert-manager.</summary>
 internal sealed partial class CertificateLoop(CertificateContext context, ILogger logger)
 {
-    /// <summary>Changes in one transaction; a row (one host's stored certificate) has at most about 60 KB.</summary>
+    /// <summary>The changes per transaction. One host's certificate record has at most about 60 KB.</summary>
     private const int BatchSize = 16;
 
-    private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan UnexpectedErrorDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
-    private static readonly StoredKind[] DemandInputs = [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
+    private static readonly StoredKind[] DesiredInputs = [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
 
     private static readonly TableSet PlanTables =
         new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
 
-    private SortedDictionary<string, CertificateDemand>? _demands;
+    /// <summary>The desired certificates, by host. Computed again only when their inputs change.</summary>
+    private SortedDictionary<string, CertificateDemand>? _desired;
     private StateSnapshot _lastSeenState = StateSnapshot.Empty;
 
     public async Task RunAsync(CancellationToken ct)
@@ -33,36 +34,36 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         {
             try
             {
-                return await StepAsync(jobs, token);
+                return await ReconcileAsync(jobs, token);
             }
             catch (Exception e) when (e is not ProposalException
                 && (e is not OperationCanceledException || !token.IsCancellationRequested))
             {
                 // Every leader has the same state, so an unhandled exception would crash one daemon after another.
                 LogUnexpected(logger, e);
-                return new(PauseAfterBug);
+                return new(UnexpectedErrorDelay);
             }
         }, ct);
     }
 
-    private async Task<NextStep> StepAsync(AcmeJobs jobs, CancellationToken ct)
+    private async Task<NextStep> ReconcileAsync(AcmeJobs jobs, CancellationToken ct)
     {
         jobs.RemoveFinished();
         var state = context.Store.Current;
-        if (_demands is null || AffectsDemands(state))
-            _demands = CertificateDemand.Of(state);
+        if (_desired is null || AffectsDesired(state))
+            _desired = CertificateDemand.Of(state);
         _lastSeenState = state;
-        var plan = new CertificatePlan(state, _demands, context.Now);
+        var plan = new CertificatePlan(state, _desired, context.Now);
         var recheckAt = await jobs.ReconcileAsync(state, plan, ct);
         Change[] changes = [.. AccountAndInternalCaChanges(state, plan).Take(BatchSize), .. plan.Changes];
-        // A proposal is rejected only if a row has changed, and that change starts the next step.
+        // A proposal is rejected only if a record has changed, and that change triggers the next reconciliation.
         foreach (var batch in changes.Chunk(BatchSize))
             await context.ProposeAsync(batch, ct);
         var dueAt = plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;
         TimeSpan? sleep = dueAt - context.Now is { } left
             ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, TimeSpan.TicksPerMillisecond, MaxSleep.Ticks))
             : null;
-        return new(sleep, NeedsStep, jobs.Running);
+        return new(sleep, NeedsReconcile, jobs.Running);
     }
 
     /// <summary>Creates the ACME account or the internal CA on first use, and has that CA sign certificates.</summary>
@@ -79,48 +80,47 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
             yield return Change.Create(InternalAuthority.Create(now));
             yield break;
         }
-        foreach (var row in plan.Signatures)
+        foreach (var cert in plan.Signatures)
             yield return Change.Update(
-                Sign(ca, row, CertificateSources.SettingsOf(state), now) with { Meta = row.Meta.Touched(now) });
+                Sign(ca, cert, CertificateSources.SettingsOf(state), now) with { Meta = cert.Meta.Touched(now) });
     }
 
-    /// <returns>the row with a certificate or a failure</returns>
     private static DomainCertificate Sign(
-        InternalCa ca, DomainCertificate row, AcmeSettings settings, DateTimeOffset now)
+        InternalCa ca, DomainCertificate cert, AcmeSettings settings, DateTimeOffset now)
     {
         try
         {
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            return CertificateRows.Issued(row, PemCertificate.Parse(InternalAuthority.Issue(ca, row.Host, key, now))
+            return CertificateRows.Issued(cert, PemCertificate.Parse(InternalAuthority.Issue(ca, cert.Host, key, now))
                 .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem()));
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException or InvalidDataException)
         {
             var error = new AcmeException($"the internal CA cannot sign the certificate: {e.Message}");
-            return CertificateRows.Failed(row, error, null, settings, now);
+            return CertificateRows.Failed(cert, error, null, settings, now);
         }
     }
 
-    private bool NeedsStep(StateChange change)
+    private bool NeedsReconcile(StateChange change)
     {
-        var state = context.Store.Current; // the change's snapshot may be older than the last step's
-        if (PlanTables.IsAffectedBy(change) || AffectsDemands(state))
+        var state = context.Store.Current; // the change's snapshot may be older than the last one reconciled
+        if (PlanTables.IsAffectedBy(change) || AffectsDesired(state))
             return true;
         _lastSeenState = state; // an old snapshot would keep its tasks in memory
         return false;
     }
 
-    private bool AffectsDemands(StateSnapshot state)
+    private bool AffectsDesired(StateSnapshot state)
     {
         var hasRoutes = RouteIndex.HasRoutes(_lastSeenState) || RouteIndex.HasRoutes(state);
-        return DemandInputs.Where(kind => hasRoutes || kind.Table != Table.Services)
-            .SelectMany(kind => kind.ChangedKeys(_lastSeenState, state)).Any(key => AffectsDemands(key, state));
+        return DesiredInputs.Where(kind => hasRoutes || kind.Table != Table.Services)
+            .SelectMany(kind => kind.ChangedKeys(_lastSeenState, state)).Any(key => AffectsDesired(key, state));
     }
 
-    private bool AffectsDemands(ChangedKey key, StateSnapshot state)
+    private bool AffectsDesired(ChangedKey key, StateSnapshot state)
     {
         if (key.Table != Table.Services)
-            return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _demands is not { Count: 0 });
+            return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _desired is not { Count: 0 });
         return HasDomains(_lastSeenState) || HasDomains(state);
 
         bool HasDomains(StateSnapshot snapshot) =>

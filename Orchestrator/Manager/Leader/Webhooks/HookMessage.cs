@@ -14,7 +14,6 @@ internal sealed record HookMessage(string Id, byte[] Body)
     public static HookMessage Of(ClusterEvent evt, ClusterId cluster, string? id = null)
     {
         var isGap = evt.Type == EventMapper.Daemon; // a notice that earlier events are no longer retained
-        var data = isGap ? EventMapper.Gap(evt.At) : EventMapper.Write(evt);
         id ??= isGap ? $"until-{evt.Cursor}" : $"{evt.Cursor}";
         return new HookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto
         {
@@ -23,7 +22,7 @@ internal sealed record HookMessage(string Id, byte[] Body)
             Type = $"swarmnet.{evt.Type}.{evt.Action}",
             Subject = evt.Attributes.GetValueOrDefault("name", evt.Subject),
             Time = evt.At,
-            Data = data,
+            Data = isGap ? EventMapper.Gap(evt.At) : EventMapper.Write(evt),
         }, WireJson.Default.CloudEventDto));
     }
 }

@@ -8,18 +8,19 @@ namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
 /// Avoids downtime while a gateway domain moves between two services of a stack. Docker's client, and clients before
-/// version 0.5, need several requests for that, and a deployment may have to remove the old owner first. Until a new
-/// owner takes the domain, nodes keep the old routes. After that, they queue requests while the new owner starts.
+/// version 0.5, need several requests for that, and a deployment may have to remove the old owner first.
+/// In phase 1, the domain has no owner, and nodes keep serving the old routes.
+/// In phase 2, a new owner has the domain, and nodes queue requests until one of its tasks is listening.
 /// </summary>
-/// <param name="HasNewOwner">the second phase: the service owns the domain, but does not serve it yet</param>
+/// <param name="HasNewOwner">false in phase 1, true in phase 2</param>
 internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
 {
-    /// <summary>A domain that no service takes is served for this long.</summary>
+    /// <summary>How long the old routes are served if no service takes over the domain.</summary>
     public static readonly TimeSpan NewOwnerTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
 
-    /// <param name="changed">ids of services, including those of the earlier handovers</param>
+    /// <param name="changed">IDs of the changed services, and of the services with an earlier handover</param>
     /// <returns>the handovers of the next route table, by service id</returns>
     public static SortedMap<DomainHandover> After(
         RouteTable before, IReadOnlyCollection<string> changed, StateSnapshot state, DateTimeOffset now)
@@ -28,7 +29,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         foreach (var (id, handover) in before.Handovers)
             if (handover.HasNewOwner && handover.IsActive(now) && AwaitsListeningTask(state, new(id)))
                 next[id] = handover;
-        // A newly published port may be one that the gateway has to release, so old routes are not kept then.
+        // The gateway may have to release a port that is newly published, so the old routes are not kept in that case.
         var hasNewPorts = new Lazy<bool>(() => changed.Any(id => (state.Service(new(id))?.IngressPorts ?? [])
             .Except(before.State.Service(new(id))?.IngressPorts ?? []).Any()));
         foreach (var moves in MovesOf(before, changed, state).GroupBy(move => (move.From.Namespace, move.From.Stack)))
@@ -37,7 +38,7 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         return next.ToImmutable();
     }
 
-    /// <summary>The first phase covers the old and new owners; the second only the new ones that still start.</summary>
+    /// <summary>Phase 1 applies to old and new owners. Phase 2 applies only to new owners that are starting.</summary>
     private static IEnumerable<(string Id, DomainHandover Handover)> OfStack(
         List<RouteMove> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
     {
@@ -46,20 +47,20 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         var ownersInStack = newOwners.FindAll(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
         var staysInStack = ownersInStack.Count == newOwners.Count;
         var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
-        var current = ContinueOrBegin(ids, before, now);
+        var phase1 = ContinueOrBeginPhase1(ids, before, now);
         var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
-        if (AwaitsOwner(moves, isDeploying) && current.IsActive(now) && staysInStack && !hasNewPorts.Value)
-            return ids.Select(id => (id, current));
+        if (AwaitsOwner(moves, isDeploying) && phase1.IsActive(now) && staysInStack && !hasNewPorts.Value)
+            return ids.Select(id => (id, phase1));
         return ownersInStack.Where(owner => AwaitsListeningTask(state, owner.Id))
             .Select(owner => (owner.Key, new DomainHandover(now, HasNewOwner: true)));
     }
 
-    /// <summary>Further changes join a first phase in progress, so that they do not restart its timeout.</summary>
-    private static DomainHandover ContinueOrBegin(List<string> ids, RouteTable before, DateTimeOffset now) =>
+    /// <summary>Reuses a phase 1 that is in progress, so that further changes do not restart its timeout.</summary>
+    private static DomainHandover ContinueOrBeginPhase1(List<string> ids, RouteTable before, DateTimeOffset now) =>
         ids.Select(id => before.Handovers.GetValueOrDefault(id))
             .FirstOrDefault(existing => existing is { HasNewOwner: false }) ?? new(now, HasNewOwner: false);
 
-    /// <summary>While a client is deploying, any domain without an owner may still get one.</summary>
+    /// <summary>During a deployment, any route without an owner may still get one from a later request.</summary>
     private static bool AwaitsOwner(List<RouteMove> moves, bool isDeploying) =>
         isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
 
@@ -92,8 +93,8 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         && (service.Spec.Mode.IsPerNode || state.ReplicasOf(service) > 0)
         && !state.TasksOf(id).Values.Any(task => task.Status is { IsServing: true, Detected.Listening.IsEmpty: false });
 
-    /// <summary>A route that the nodes still have for a service that no longer owns it.</summary>
-    /// <param name="IsOnlyReleased">the route has no new owner, and its service still exists and has no new route; this
-    /// counts as a handover even if the client records no deployment</param>
+    /// <summary>A route that <c>From</c> has lost, but nodes still serve. <c>To</c> is its new owner, if any.</summary>
+    /// <param name="IsOnlyReleased">the route has no new owner, and its service still exists and has gained no route.
+    /// This starts a handover even if the client has recorded no deployment.</param>
     private sealed record RouteMove(RoutedService From, Service? To, bool IsOnlyReleased);
 }

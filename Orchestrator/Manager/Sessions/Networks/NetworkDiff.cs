@@ -76,7 +76,6 @@ internal static class NetworkDiff
         return changed.Concat(others).DistinctBy(service => service.Key, StringComparer.Ordinal);
     }
 
-    /// <summary>Returns the changed rows, or all rows if the node's networks have changed.</summary>
     private static IEnumerable<MapChange<T>> Changed<T>(
         RouteView sent, RouteView now, Func<Routes, SortedMap<T>> rows)
         where T : class

@@ -37,7 +37,6 @@ internal static class HostDns
         return dns;
     }
 
-    /// <exception cref="FormatException">it is not a valid daemon.json</exception>
     internal static DnsConfig ReadEngine(Stream file)
     {
         try

@@ -2,11 +2,11 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>The network helper's options. All paths are absolute.</summary>
+/// <summary>Options of the process that serves DNS and the Docker network plugin. All paths are absolute.</summary>
 /// <param name="Directory">the daemon's network directory, which holds the helper's files</param>
 /// <param name="NamesFile">a <see cref="DnsTable"/></param>
 /// <param name="Router">the network namespace in which DNS is served</param>
-/// <param name="Plugin">socket for the engine's calls; empty if there is no engine</param>
+/// <param name="Plugin">the socket of the Docker network plugin; empty if there is no engine</param>
 /// <param name="Resolvers">the host's resolv.conf</param>
 public sealed record HelperOptions(
     string Directory, string NamesFile, string Router, string Plugin, string Resolvers)
@@ -14,7 +14,7 @@ public sealed record HelperOptions(
     public const string Command = "network-helper";
     public const string AttachSocketFile = "attach.sock";
 
-    /// <summary>The runtime directory of the proxy that the helper restarts; empty for none.</summary>
+    /// <summary>The runtime directory of the proxy that the helper supervises; empty if there is no proxy.</summary>
     public string ProxyDirectory { get; init; } = "";
 
     /// <summary>The socket on which the daemon serves standalone containers' join and leave requests.</summary>

@@ -90,7 +90,7 @@ internal static class ContainerMapper
         }
     }
 
-    /// <summary>Individual binds, without resolv.conf, whose servers only the source container can reach.</summary>
+    /// <summary>Binds each mount except resolv.conf, whose name servers only the source container can reach.</summary>
     private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
         from mount in mounts
         where !IsResolver(mount) && mount.Destination != ServiceAccountFolder.MountPoint
@@ -103,7 +103,7 @@ internal static class ContainerMapper
     /// <summary>Whether the task uses another container's networks, ports and name servers.</summary>
     public static bool SharesNetwork(RuntimeTask task) => task.Shared.Any(source => source.Dependency.Network);
 
-    /// <summary>The engine counts grace in seconds; never shorten it.</summary>
+    /// <summary>The engine takes the grace period in whole seconds. Rounding up never shortens it.</summary>
     public static int WholeSeconds(TimeSpan grace) =>
         (int)Math.Clamp(Math.Ceiling(grace.TotalSeconds), 0, int.MaxValue);
 
@@ -125,7 +125,7 @@ internal static class ContainerMapper
             NetworkMode = task.NodeNetwork,
             Binds = OrNull(
             [
-                .. Resolver(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
+                .. ResolverBind(task), .. TaskFileMounts.Binds(task.Files), .. TaskFileMounts.Binds(task.Uploaded),
                 .. spec.Mounts.Select(mount => EngineMountMapper.AsBind(mount, api)).OfType<string>(),
             ]),
             DNS = OrNull(dns?.Nameservers ?? []),
@@ -147,8 +147,8 @@ internal static class ContainerMapper
     }
 
     /// <summary>
-    /// A namespace inherits the host's strict reverse path filter, which drops published and hairpin traffic that
-    /// arrives on another interface than the one with the default route.
+    /// Selects the loose reverse path filter. A network namespace inherits the host's strict mode, which drops
+    /// published-port and hairpin traffic unless it arrives on the interface with the default route.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> Sysctls(RuntimeTask task) =>
         task.Networks.Length < 2 || SharesNetwork(task) || task.Container.Sysctls.ContainsKey(ReversePathFilter)
@@ -156,8 +156,9 @@ internal static class ContainerMapper
             : task.Container.Sysctls.Add(ReversePathFilter, "2");
 
     /// <summary>
-    /// For queries that reach the engine's resolver. Every engine version queries an explicit server from within the
-    /// container. The option replaces the host's: with <c>ndots</c> the engine would not forward names without a dot.
+    /// Points the engine's embedded resolver at the network's gateway. Every engine version queries an explicitly set
+    /// server from inside the container. Setting an option keeps the host's options from being inherited: with
+    /// <c>ndots</c>, the engine would not forward names without a dot.
     /// </summary>
     private static DnsConfig? GatewayDns(RuntimeTask task) => SharesNetwork(task) ? null : new DnsConfig
     {
@@ -165,8 +166,8 @@ internal static class ContainerMapper
         Options = ["edns0"],
     };
 
-    /// <summary>Bypasses the engine's resolver, unless the user mounts that path. <c>z</c> is for SELinux.</summary>
-    private static ImmutableArray<string> Resolver(RuntimeTask task) =>
+    /// <summary>Mounts resolv.conf to bypass the engine's DNS, unless the user does. <c>z</c> is for SELinux.</summary>
+    private static ImmutableArray<string> ResolverBind(RuntimeTask task) =>
         task.ResolverFile.Length == 0 || task.Container.Mounts.Any(mount => mount.Target == ResolverPath)
             ? []
             : [$"{task.ResolverFile}:{ResolverPath}:ro,z"];
@@ -209,6 +210,6 @@ internal static class ContainerMapper
 
     private static string PortKey(PortConfig port) => $"{port.Target}/{PortNames.Name(port.Protocol)}";
 
-    /// <summary>An empty list would replace the image's; null is not sent.</summary>
+    /// <summary>An empty list would override the image's default, whereas null is omitted from the request.</summary>
     private static IList<string>? OrNull(ImmutableArray<string> items) => items.IsDefaultOrEmpty ? null : [.. items];
 }

@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 internal sealed record TaskOrigin(IPAddress Address, IPAddress Node);
 
 /// <summary>
-/// Applies a domain's IP allow-list to gateway clients, which may be local tasks. Overlay networks use the same private
-/// ranges as offices and VPNs, so a task must meet more than the list. A site is the service behind the domain. Pure.
+/// Applies a domain's IP allow-list to gateway clients. Overlay networks use the same private ranges as offices and
+/// VPNs, so a local task could match the list by accident. Connections from tasks therefore get extra checks. Pure.
 /// </summary>
 internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
 {
@@ -26,15 +26,15 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
     public bool Admits(AddressRanges allowed, IPAddress client, TaskOrigin? task, ProxyService site) =>
         allowed.Contains(client) && (task is null || AdmitsTask(allowed, client, task, site));
 
-    private bool AdmitsTask(AddressRanges allowed, IPAddress client, TaskOrigin task, ProxyService site)
+    private bool AdmitsTask(AddressRanges allowed, IPAddress client, TaskOrigin task, ProxyService backend)
     {
         var network = _networks.Where(pair => pair.Subnets.Contains(task.Address)).Select(pair => pair.Network)
             .FirstOrDefault();
-        if (network?.ReachableServices.Contains(site.Id) == true)
-            return true; // the task shares a network with the site, so it could bypass the gateway anyway
+        if (network?.ReachableServices.Contains(backend.Id) == true)
+            return true; // the task shares a network with the backend, so it could bypass the gateway anyway
         if (client.Equals(task.Address))
             return allowed.Contains(task.Node); // the task itself is the client: its node must be listed too
-        // The task acts as a trusted proxy, maybe by accident: accept only the default or the site's namespace.
-        return network is not null && (network.Namespace.Length == 0 || network.Namespace == site.Namespace);
+        // The task matches the trusted proxies, maybe by accident. Trust only the default and the backend's namespace.
+        return network is not null && (network.Namespace.Length == 0 || network.Namespace == backend.Namespace);
     }
 }
