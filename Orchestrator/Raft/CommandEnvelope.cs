@@ -4,8 +4,9 @@ namespace Orchestrator.Raft;
 
 /// <summary>A command in the log, with the client ID and sequence number that deduplicate it.</summary>
 /// <remarks>
-/// Little-endian: mark, version, flags, client (16); start index, sequence, lowest outstanding, term (8 each); command.
-/// No MessagePack value begins with the mark, which distinguishes envelopes from the bare commands before version 0.1.
+/// Little-endian layout: marker, version and flags (1 byte each), client ID (16 bytes), start index, sequence, lowest
+/// outstanding and term (8 bytes each), then the command. No MessagePack value begins with the marker byte, which
+/// distinguishes envelopes from the bare commands written before version 0.1.
 /// </remarks>
 internal readonly record struct CommandEnvelope
 {
@@ -25,7 +26,7 @@ internal readonly record struct CommandEnvelope
     /// <summary>The client's start index: its first command comes after this log index.</summary>
     public ulong StartIndex { get; init; }
 
-    /// <summary>1 for the client's first command; the same for all copies of one.</summary>
+    /// <summary>Starts at 1 for each client. A retry repeats the sequence number of the original command.</summary>
     public required ulong Sequence { get; init; }
 
     /// <summary>The client will never again need a result below this sequence number.</summary>

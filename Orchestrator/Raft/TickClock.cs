@@ -10,8 +10,8 @@ internal sealed class TickClock(TimeProvider time, TimeSpan interval, Action wak
     private TimeSpan _wakePeriod = interval;
     private long _taken;
 
-    /// <summary>Ticks since the last call.</summary>
-    /// <param name="max">after a process pause: enough to show elapsed time, too few for several elections</param>
+    /// <summary>Returns the number of ticks that have elapsed since the last call.</summary>
+    /// <param name="max">caps the result, so that a long process pause does not start several elections</param>
     public int Take(int max)
     {
         var due = (time.GetElapsedTime(_start).Ticks / _interval.Ticks) - _taken;
@@ -19,7 +19,7 @@ internal sealed class TickClock(TimeProvider time, TimeSpan interval, Action wak
         return (int)Math.Min(due, max);
     }
 
-    /// <summary>Ticks are still counted at their own interval, and are then taken in batches.</summary>
+    /// <summary>Sets the wakeup period. The tick interval does not change, so a wakeup may see several ticks.</summary>
     public void WakeEvery(TimeSpan period)
     {
         if (period != _wakePeriod)

@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>A failing task with its last output.</summary>
 internal sealed record FailureReport(TaskFailureDto Failure, LastOutputDto Output)
 {
     /// <summary>Limits the logs that are read at once.</summary>

@@ -4,8 +4,9 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Control.Images;
 
 /// <summary>
-/// An image that was pushed straight to the nodes looks unused until its first deployment, and no registry has it. So
-/// <c>image prune</c> first waits for deployments in progress to store their services, and keeps new arrivals. Pure.
+/// How long <c>image prune</c> waits for deployments in progress to store their services. An image that was pushed
+/// directly to the nodes looks unused until its first deployment, and no registry could supply it again. Images that
+/// arrive during the wait are kept too. Pure.
 /// </summary>
 public static class PruneDelay
 {

@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Jobs;
 /// </summary>
 internal static class StalledRuns
 {
-    /// <summary>Retries count even while they run, because tasks that keep failing rarely all wait at once.</summary>
+    /// <summary>A run is stalled if some unfinished tasks are waiting, and all the others are retries. Running
+    /// retries count too, because tasks that keep failing are rarely all waiting at the same moment.</summary>
     public static bool IsStalled(TaskPlan plan, JobRun run)
     {
         var tasks = Unfinished(plan, run);
@@ -16,7 +17,7 @@ internal static class StalledRuns
             && tasks.TrueForAll(task => IsRetry(task) || IsWaiting(plan, task));
     }
 
-    /// <summary>All of its unfinished tasks wait, so a new run overlaps with nothing.</summary>
+    /// <summary>Whether all unfinished tasks of the run are waiting, so that a new run would not overlap it.</summary>
     public static bool IsIdle(TaskPlan plan, JobRun run) =>
         Unfinished(plan, run) is { Count: > 0 } tasks && tasks.TrueForAll(task => IsWaiting(plan, task));
 
@@ -30,7 +31,7 @@ internal static class StalledRuns
     {
         { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true, // ended without success
         { Desired: TaskState.Ready } when IsRetry(task) || plan.WaitReason is not null => true, // start is delayed
-        // Unschedulable. That is no stall if the run has completed slots: the newer run may hold the resources.
+        // Unschedulable. A run that has completed some slots is exempt: the newer run may be using its resources.
         { NodeId: null, Status.Error.Length: > 0 } =>
             task.PinnedNode is not null || !plan.CompletedSlots.Any(slot => slot.Run == task.Run),
         _ => false,

@@ -5,8 +5,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// A sharer is a task that uses another task's network or volumes, as with <c>--network container:</c>. When the shared
-/// task stops or moves, this evicts its sharers, so that their replacements follow it. Keys are IDs of shared tasks.
+/// Evicts the tasks that use another task's network or volumes, as with <c>--network container:</c>, when that shared
+/// task stops or moves. Their replacements then follow it. The reconcile keys are the IDs of shared tasks.
 /// </summary>
 public sealed class DependencyController : IController
 {
@@ -28,14 +28,14 @@ public sealed class DependencyController : IController
         var shared = state.Tasks.GetValueOrDefault(key);
         var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
         var evictions = state.SharersOf(new TaskId(key)).Values
-            .Where(sharer => SharedTasks.IsStaying(sharer) && !SharedTasks.IsActiveFor(shared, sharer))
-            .Select(sharer => Change.Update(permit.Evict(sharer, ReasonOf(sharer, key, state))));
+            .Where(dependent => SharedTasks.IsStaying(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
+            .Select(dependent => Change.Update(permit.Evict(dependent, ReasonOf(dependent, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. part] });
         return new ControllerDecision([.. parts], null);
     }
 
-    /// <summary>The task itself if it is shared, and the tasks it shares: it may just have been assigned.</summary>
+    /// <summary>The tasks that a changed (perhaps just assigned) task depends on, and itself if it is shared.</summary>
     private static IEnumerable<string> KeysOf(string key, StateSnapshot state)
     {
         var task = state.Tasks.GetValueOrDefault(key);
@@ -45,11 +45,11 @@ public sealed class DependencyController : IController
             yield return key;
     }
 
-    private static string ReasonOf(ServiceTask sharer, string lost, StateSnapshot state)
+    private static string ReasonOf(ServiceTask dependent, string lostId, StateSnapshot state)
     {
-        var serviceName = sharer.Grant!.Shared.First(shared => shared.TaskId.Value == lost).Service;
-        var resource = Dependencies.Of(state.SpecOf(sharer)).First(each => each.Service == serviceName).Description;
-        var name = state.Tasks.TryGetValue(lost, out var task) ? state.NameOf(task) : serviceName;
+        var serviceName = dependent.Grant!.Shared.First(shared => shared.TaskId.Value == lostId).Service;
+        var resource = Dependencies.Of(state.SpecOf(dependent)).First(each => each.Service == serviceName).Description;
+        var name = state.Tasks.TryGetValue(lostId, out var task) ? state.NameOf(task) : serviceName;
         return $"{name}, whose {resource} this task shares, has stopped or moved";
     }
 }

@@ -40,8 +40,8 @@ internal static class Reaper
                 plan.Delete(old);
     }
 
-    /// <summary>An unplaced replacement needs the old task: to take its resources, or for memory pressure.</summary>
-    /// <remarks><see cref="VolumeDrains.MayPlaceOn"/> and the scheduler's memory pressure filter read it.</remarks>
+    /// <summary>An unplaced replacement refers to the old task to take over its reserved resources, or to return to its
+    /// node despite a drain (<see cref="VolumeDrains.MayPlaceOn"/>) or memory pressure.</summary>
     private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
@@ -55,7 +55,8 @@ internal static class Reaper
     private static bool IsOnRemovedNode(TaskPlan plan, ServiceTask task) =>
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
 
-    /// <summary>The node has been down for too long. Exempts tasks in a failover, and those that wait for it.</summary>
+    /// <summary>Whether the task's node has been down for too long. Exempt are tasks that are kept until a replacement
+    /// takes over, and StatefulSet pods that wait for their node to return.</summary>
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
     {
         if (task.Status.State.IsTerminal() || task.NodeId is not { } id || plan.IsExcluded(task))

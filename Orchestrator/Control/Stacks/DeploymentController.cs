@@ -4,13 +4,14 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Runs deployments, and records other changes as stack revisions. Keys: <c>NAMESPACE/STACK</c>.</summary>
+/// <summary>Advances stack deployments, and records changes made outside a deployment as stack revisions. The reconcile
+/// keys are <c>NAMESPACE/STACK</c>.</summary>
 public sealed class DeploymentController : IController
 {
     /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
     internal static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>When each stack's unrecorded changes are due to be recorded; null until the next decision.</summary>
+    /// <summary>When to record each stack's pending changes; null until <see cref="Decide"/> sets the time.</summary>
     private readonly Dictionary<string, DateTimeOffset?> _recordDueAt = new(StringComparer.Ordinal);
 
     public string Name => "deployments";

@@ -13,7 +13,6 @@ namespace Orchestrator.Core.Serialization;
 /// initial value, or gives a <c>required</c> property the empty value of its type.</remarks>
 public static class RecordSerializer
 {
-    /// <summary>The maximum nesting of records and collections.</summary>
     private const int MaxDepth = 100;
 
     private static readonly MessagePackSerializerOptions Options =

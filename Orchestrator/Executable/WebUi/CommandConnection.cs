@@ -13,7 +13,6 @@ internal sealed class CommandConnection(string socketPath, string token, string 
     public ApiAddress Address =>
         ApiAddress.Parse($"unix://{socketPath}") with { Decorate = inner => new TokenHandler(inner, this) };
 
-    /// <summary>Whether any request lacked a permission.</summary>
     public bool WasDenied => _wasDenied;
 
     private HttpRequestMessage AddToken(HttpRequestMessage request)

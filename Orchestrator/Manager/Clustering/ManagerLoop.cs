@@ -8,17 +8,17 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Reconciles the Raft membership with the nodes' desired roles. Runs for one leadership term.</summary>
-/// <param name="node">is the leader while the loop runs</param>
-/// <param name="proposer">valid only during that term</param>
+/// <param name="node">the local Raft node, which is the leader while the loop runs</param>
+/// <param name="proposer">valid only during this leadership term</param>
 internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProposer proposer, ILogger logger)
 {
     /// <summary>The polling interval: connection changes and learner progress raise no event.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A manager that has lost its data rejoins as a learner without a change to its node.</summary>
+    /// <summary>Still polls: a manager that lost its data rejoins as a learner without a node change.</summary>
     private static readonly NextStep Idle = new(TimeSpan.FromSeconds(2), new TableSet(Table.Nodes).IsAffectedBy);
 
-    /// <summary>A second member needs a node with the manager role first.</summary>
+    /// <summary>A single manager polls rarely, because a second one can join only after a node change.</summary>
     private static readonly NextStep SingleManager = Idle with { After = TimeSpan.FromSeconds(30) };
 
     private readonly MembershipChanges _changes = new(node);
@@ -82,8 +82,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
             (_syncedNodes, _syncedMembers) = (view.Nodes, view.Membership);
             return true;
         }
-        var changes = outdated.Select(Change.Update).ToArray();
-        return (await proposer.ProposeAsync(Transaction.Of(changes), ct)).Accepted;
+        return (await proposer.ProposeAsync(Transaction.Of(outdated.Select(Change.Update).ToArray()), ct)).Accepted;
     }
 
     [LoggerMessage(LogLevel.Information, "Node {Node} is now a voting manager, as member {Member}")]

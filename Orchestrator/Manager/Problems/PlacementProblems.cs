@@ -19,7 +19,7 @@ internal static class PlacementProblems
         var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
         if (active.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
             return null;
-        // The advice is "rebalance SERVICE", which also moves tasks away from their local data. Omit it for those.
+        // The suggested "rebalance SERVICE" would move tasks away from their local data, so skip such services.
         var hasLocalData = active.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));
         if (hasLocalData || MoveObstacle.Of(state, service, withLocalData: true) is not null)

@@ -4,9 +4,9 @@ namespace Orchestrator.NodeAgent.Images;
 /// Why a node is short of disk space; empty if it is not. The texts contain no measurements, because each change is
 /// written to the Raft log.
 /// </summary>
-/// <param name="Pressure">unneeded images should be removed</param>
-/// <param name="Full">the node takes no new tasks</param>
-/// <param name="VolumePressure">a disk that tasks write to will soon be full</param>
+/// <param name="Pressure">why unneeded images should be removed</param>
+/// <param name="Full">why the node accepts no new tasks</param>
+/// <param name="VolumePressure">why a disk that tasks write to will soon be full</param>
 internal sealed record DiskCondition(string Pressure = "", string Full = "", string VolumePressure = "");
 
 internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>> directories)
@@ -31,12 +31,12 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
         var ownDisks = directories().Select(directory => new MountedDisk(directory, directory)).ToList();
         var full = FindShortage(ownDisks, options.MinFreeDisk, 1, before.Full.Length > 0);
         var pressure = FindShortage(ownDisks, options.ImageGcFreeDisk, PressureInodeFactor, before.Pressure.Length > 0);
-        var ofVolumes = pressure.Length > 0
-            ? "" // most volumes are on these disks
+        var volumePressure = pressure.Length > 0
+            ? "" // most volumes are on the daemon's own disks, whose shortage is already reported
             : FindShortage(Volumes(), options.ImageGcFreeDisk, PressureInodeFactor, before.VolumePressure.Length > 0);
         // A full disk also triggers image removal, unless that is disabled.
         var isGcEnabled = options.ImageGcFreeDisk is { Percent: > 0, Bytes: > 0 };
-        return _current = new DiskCondition(pressure.Length == 0 && isGcEnabled ? full : pressure, full, ofVolumes);
+        return _current = new(pressure.Length == 0 && isGcEnabled ? full : pressure, full, volumePressure);
     }
 
     /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>

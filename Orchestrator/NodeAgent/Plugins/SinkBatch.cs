@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 
 /// <summary>A log line that is queued for a log sink, a plugin that receives the logs of containers.</summary>
 /// <param name="Container">the read position to record once the sink has accepted this entry</param>
-/// <param name="Line">on the <c>System</c> stream, a notice of lost lines (gap); null to record only a position</param>
+/// <param name="Line">null to record only the position; a line on the <c>System</c> stream reports lost lines</param>
 internal sealed record SinkEntry(SinkContainer Container, LogLine? Line)
 {
     public bool IsContainerRemoved { get; init; }

@@ -8,7 +8,6 @@ namespace Orchestrator.NodeAgent.Probes;
 /// <param name="Address">the address on which the task accepts connections</param>
 internal sealed record ProbeDialer(int Pid, IPAddress Address)
 {
-    /// <summary>A handler without proxy, cookies and redirects, for one probe.</summary>
     public SocketsHttpHandler CreateHandler() => new()
     {
         AllowAutoRedirect = false,

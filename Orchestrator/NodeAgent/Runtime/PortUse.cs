@@ -3,7 +3,6 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Checks whether a host port is available.</summary>
 internal static class PortUse
 {
     /// <summary>Whether two bindings would conflict if they used the same port number.</summary>

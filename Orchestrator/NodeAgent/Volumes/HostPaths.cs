@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
-/// <summary>Responds to a <see cref="PathStreamRequest"/>.</summary>
+/// <summary>Inspects the sources of bind mounts on this host, for a <see cref="PathStreamRequest"/>.</summary>
 internal static class HostPaths
 {
     public static PathReport Examine(IEnumerable<string> paths) =>
@@ -21,7 +21,7 @@ internal static class HostPaths
         }
     }
 
-    /// <summary>An engine leaves an empty folder where a container has mounted a missing path.</summary>
+    /// <summary>An empty directory counts as missing, because Docker creates one for a missing mount source.</summary>
     private static bool HasContent(string path)
     {
         try

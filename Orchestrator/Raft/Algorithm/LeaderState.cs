@@ -15,10 +15,9 @@ internal sealed class LeaderState
     /// <summary>The index of the no-op entry that began this term.</summary>
     private ulong _noOpIndex;
 
-    /// <summary>Bytes of uncommitted entries.</summary>
     private long _uncommittedBytes;
 
-    /// <summary>The latest ReadIndex round. Appends carry it, so a reply proves contact after it began.</summary>
+    /// <summary>The latest ReadIndex round. Followers echo it, which proves contact after the round began.</summary>
     private ulong _round;
 
     private int _sinceHeartbeat;
@@ -63,7 +62,7 @@ internal sealed class LeaderState
         _replication.Tick(heartbeat);
         _transfer.Tick();
         _removals.Tick();
-        // Counts only if the followers have written first: while all disks are slow, another leader is no faster.
+        // The disk lags only if followers have written first. If all disks are slow, another leader would be no faster.
         if (_state.Commit > _state.Log.Durable)
             _diskLag++;
         if (!_table.HasActiveQuorum(isHostUp))
@@ -225,7 +224,7 @@ internal sealed class LeaderState
             _reads.Confirm(_table.QuorumValue(_round, static progress => progress.AckedRound));
     }
 
-    /// <summary>A lagging voter would delay commits, so a promoted learner must be within one append.</summary>
+    /// <summary>A lagging voter would delay commits, so a learner may be at most one append batch behind.</summary>
     private bool PromotesOnlyCaughtUp(Membership next) => next.Members
         .Where(member => member.Votes && !_state.Members.Effective.IsVoter(member.Id))
         .All(member => IsCaughtUp(member.Id));

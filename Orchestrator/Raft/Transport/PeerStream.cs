@@ -109,7 +109,6 @@ internal sealed class PeerStream : IDisposable
     }
 }
 
-/// <summary>A member rejected a peer's stream, with an HTTP status.</summary>
 internal sealed class PeerRefusedException(int status, string message) : Exception(message)
 {
     public int Status { get; } = status;

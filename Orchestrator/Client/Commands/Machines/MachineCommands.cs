@@ -7,7 +7,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>The <c>machine</c> command group, <c>machine ls</c>, and the lookup of clusters and hosts.</summary>
 internal static class MachineCommands
 {
     private const string IgnoreCluster = "To use only the hosts that you name: swarmnet --context default machine …";

@@ -7,13 +7,12 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>Pins the image tags of init containers and sidecars to digests, like <see cref="ImagePinning"/>.</summary>
 internal static class PodImages
 {
-    /// <returns>the images, by container name</returns>
     public static IReadOnlyDictionary<string, string?> Of(ServiceSpecDto? spec) =>
         (spec?.PodContainers() ?? []).ToDictionary(item => item.Name!, item => item.ContainerSpec?.Image);
 
-    /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
-    /// <param name="auth">used only for the images of its own registry</param>
-    /// <returns>the credentials to store: auth, or if that holds none, the first found for a pod container</returns>
+    /// <param name="before">the images by container name, as <see cref="Of"/> returned them before the change</param>
+    /// <param name="auth">the service's registry credentials, which are sent only to their own registry</param>
+    /// <returns>the credentials to store: auth, or if it holds none, the first login found for an image</returns>
     public static async Task<string?> PinAsync(
         Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
         CancellationToken ct)
@@ -24,23 +23,26 @@ internal static class PodImages
         foreach (var podContainer in spec.PodContainers())
         {
             var wrapper = AsService(podContainer);
-            var (container, old) = (wrapper.Container(), before.GetValueOrDefault(podContainer.Name!));
-            var hasImageChanged = container.Image != old;
-            var isNewTag = old is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(old);
+            var (container, oldImage) = (wrapper.Container(), before.GetValueOrDefault(podContainer.Name!));
+            var hasImageChanged = container.Image != oldImage;
+            var isNewTag =
+                oldImage is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(oldImage);
             if (resolveMode == ImageFlags.Changed && !isNewTag)
-                container.Image = old; // the same tag keeps its pinned digest
+                container.Image = oldImage; // the same tag keeps its pinned digest
             var shouldPin =
                 await ImagePinning.ShouldResolveAsync(run, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
             var registryAuth =
                 RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
             if (shouldPin)
-                await ImagePinning.PinAsync(run, wrapper, hasImageChanged, registryAuth, isNewTag ? null : old, ct);
+                await ImagePinning.PinAsync(
+                    run, wrapper, hasImageChanged, registryAuth, isNewTag ? null : oldImage, ct);
         }
         return auth;
     }
 
-    /// <summary>For one container's update. A service stores one registry's login; the main image's wins.</summary>
-    /// <returns>null keeps the stored credentials</returns>
+    /// <summary>Chooses the credentials for an update of one init container or sidecar. A service stores credentials
+    /// for only one registry, so those for the main image take precedence.</summary>
+    /// <returns>null to keep the stored credentials</returns>
     public static async Task<string?> CredentialsAsync(
         Invocation run, ServiceSpecDto spec, PodContainerDto podContainer, CancellationToken ct)
     {
@@ -64,8 +66,8 @@ internal static class PodImages
         return auth;
     }
 
-    /// <summary>Wraps the container's spec, without copying it, so that pinning the result changes the pod. The result
-    /// has no placement, so the main image still sets the platforms.</summary>
+    /// <summary>Wraps the container's spec as a service spec, without copying it, so that pinning changes the pod. The
+    /// wrapper does not share the service's placement, so only the main image determines the platforms.</summary>
     public static ServiceSpecDto AsService(PodContainerDto container) =>
         new() { Labels = container.Options, TaskTemplate = new() { ContainerSpec = container.ContainerSpec } };
 

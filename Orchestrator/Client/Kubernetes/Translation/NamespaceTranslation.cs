@@ -2,7 +2,6 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Plans the objects of one namespace.</summary>
 internal static class NamespaceTranslation
 {
     public static readonly ImmutableArray<string> WorkloadKinds =

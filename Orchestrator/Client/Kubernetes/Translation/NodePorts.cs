@@ -53,7 +53,7 @@ internal sealed class NodePorts
                 .SetItem(RolloutLabels.Published, string.Join(',', labelEntries));
     }
 
-    /// <summary>Publishes the nodePort and a LoadBalancer's own port; failing both, a dynamic port (0).</summary>
+    /// <summary>Publishes the nodePort and a LoadBalancer's port. The fallback is a dynamic port (0).</summary>
     private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> labelEntries)
     {
         var nodePort = port.Field["nodePort"];

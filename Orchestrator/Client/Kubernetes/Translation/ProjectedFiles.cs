@@ -67,7 +67,6 @@ internal sealed class ProjectedFiles(Field volume, Workload workload, ObjectSet 
     }
 }
 
-/// <summary>Paths within a volume.</summary>
 internal static class RelativePath
 {
     /// <returns>the normalized path; empty for the volume's root</returns>

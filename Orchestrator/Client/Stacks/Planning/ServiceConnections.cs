@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>A service's networks, network mode and published ports.</summary>
 internal sealed class ServiceConnections
 {
     private const string Mode = "network_mode";
@@ -42,7 +41,6 @@ internal sealed class ServiceConnections
         return new ServiceConnections { Labels = [label] };
     }
 
-    /// <summary>The keys of the service's networks.</summary>
     public static IEnumerable<string> NetworksOf(Section service)
     {
         if (ListsNetworks(service))

@@ -1,8 +1,8 @@
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>One resolution of the history. Durations are in seconds, and times are Unix seconds.</summary>
-/// <param name="Step">the time that one frame covers</param>
-/// <param name="SegmentSpan">the time that one file covers</param>
+/// <summary>One resolution of the usage history. Durations are in seconds, and times are Unix seconds.</summary>
+/// <param name="Step">the interval between two samples</param>
+/// <param name="SegmentSpan">the time that one segment file covers</param>
 public sealed record HistoryTier(int Step, int Retention, int SegmentSpan)
 {
     private const int Hour = 3600;
@@ -17,12 +17,12 @@ public sealed record HistoryTier(int Step, int Retention, int SegmentSpan)
 
     public HistoryTier? Finer => All.LastOrDefault(tier => tier.Step < Step);
 
-    /// <summary>The retention, a partly expired segment, and one from a manager whose clock is ahead.</summary>
+    /// <summary>The two extra segments are a partly expired one, and one from a manager whose clock is ahead.</summary>
     public int MaxSegments => (Retention / SegmentSpan) + 2;
 
     public static HistoryTier? WithStep(int step) => All.FirstOrDefault(tier => tier.Step == step);
 
-    /// <summary>The finest tier that reaches back that many seconds.</summary>
+    /// <summary>The finest resolution that retains samples of this age.</summary>
     public static HistoryTier Covering(long age) => All.FirstOrDefault(tier => age <= tier.Retention) ?? Coarsest;
 
     public static long Floor(long time, long step) => time - (((time % step) + step) % step);

@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Aggregates the leader's usage snapshots into frames: one 10 s time bucket (step) of all series.</summary>
-/// <param name="since">the end of the stored history: later deployments and OOM kills are not recorded yet</param>
+/// <summary>Aggregates the leader's usage snapshots into 10 s time buckets, with one row per time series.</summary>
+/// <param name="since">where the stored history ends; deployments and OOM kills after it are yet to be recorded</param>
 public sealed class UsageRecorder(DateTimeOffset since)
 {
     public const int MaxServices = 10_000;
@@ -21,17 +21,17 @@ public sealed class UsageRecorder(DateTimeOffset since)
     private readonly Dictionary<NodeId, MetricAccumulator> _nodes = [];
     private readonly List<HistoryRow> _rows = [];
     private DateTimeOffset _since = since;
-    private long? _step;
+    private long? _bucketStart;
     private object? _servicesAtSelection;
     private int _samplesUntilSelection;
 
     public int ServiceLimit { get; init; } = MaxServices;
 
-    /// <summary>Ends the frame of the previous step, if <paramref name="now"/> is in another step.</summary>
-    /// <returns>rows in the order of their keys, valid until the next call; null if no frame has ended</returns>
+    /// <summary>Closes and returns the current time bucket, if <paramref name="now"/> is outside it.</summary>
+    /// <returns>its start in Unix seconds and its rows, sorted by key and valid until the next call; or null</returns>
     public (long Start, List<HistoryRow> Rows)? TakeFrame(DateTimeOffset now)
     {
-        if (_step is not { } start || start == StepOf(now))
+        if (_bucketStart is not { } start || start == BucketStartOf(now))
             return null;
         _rows.Clear();
         foreach (var series in _services.Values)
@@ -40,7 +40,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
             _rows.Add(sums.ToRow(HistoryRow.KeyOf(node)));
         _rows.Sort(static (a, b) => a.Key.CompareTo(b.Key));
         _nodes.Clear();
-        _step = null;
+        _bucketStart = null;
         return (start, _rows);
     }
 
@@ -49,7 +49,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
     {
         if (usage.Nodes.Count == 0)
             return;
-        _step = StepOf(now);
+        _bucketStart = BucketStartOf(now);
         SelectServices(state);
         foreach (var node in usage.Nodes.Values)
             foreach (var task in node.Report.Tasks)
@@ -66,7 +66,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         _since = now;
     }
 
-    private static long StepOf(DateTimeOffset time) =>
+    private static long BucketStartOf(DateTimeOffset time) =>
         HistoryTier.Floor(time.ToUnixTimeSeconds(), HistoryTier.Finest.Step);
 
     private void SampleNode(NodeId node, StateSnapshot state, UsageReport? report)
@@ -110,7 +110,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
     private void Track(ServiceId id) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_services, id, out _) ??= new ServiceSeries(id);
 
-    /// <summary>Autoscaled services, then the oldest: every leader chooses the same ones.</summary>
+    /// <summary>Prefers autoscaled services, then the oldest ones, so that every leader chooses the same.</summary>
     private HashSet<ServiceId> Preferred(IEnumerable<Service> services)
     {
         var best = new PriorityQueue<ServiceId, long>(ServiceLimit);

@@ -2,13 +2,13 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A namespace. <see cref="Namespaces.Default"/> always exists; it has a row only with settings.</summary>
+/// <summary><see cref="Namespaces.Default"/> always exists, but is stored only if it has settings.</summary>
 [MessagePackObject]
 public sealed record ClusterNamespace : IStoreObject
 {
     [Key(0)] public required string Name { get; init; }
 
-    /// <summary>Every write that is charged to the quota updates the row, so concurrent ones conflict.</summary>
+    /// <summary>Every write that counts against the quota updates this record, so concurrent writes conflict.</summary>
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
     [Key(2)] public Quota Quota { get; init; } = new();

@@ -22,7 +22,7 @@ public sealed record PluginStreamRequest : StreamRequest
 [MessagePackObject]
 public sealed record PluginReport
 {
-    /// <summary>The size limit of its frame.</summary>
+    /// <summary>The maximum size of a serialized report.</summary>
     public const int MaxBytes = 256 * 1024;
 
     [Key(0)] public required string Name { get; init; }
@@ -40,10 +40,10 @@ public sealed record PluginReport
 
     [Key(5)] public DateTimeOffset? Since { get; init; }
 
-    /// <summary>The version of the <see cref="PluginRecord"/> that the node follows; 0 for none.</summary>
+    /// <summary>The version of the <see cref="PluginRecord"/> that the node has applied; 0 for none.</summary>
     [Key(6)] public ulong RecordVersion { get; init; }
 
-    /// <summary>Why the plugin's files are unusable now. <see cref="Manifest"/> may then be its process's.</summary>
+    /// <summary>Why the plugin's files are now unusable. The manifest may then come from the running process.</summary>
     [Key(7)] public string FileError { get; init; } = "";
 }
 

@@ -76,13 +76,14 @@ public sealed record TaskStatus
         init => _rare = IsSame(value, ImageVolumes) ? _rare : _rare with { ImageVolumes = value };
     }
 
-    /// <summary>From a suspension, or an exit before a restart in place, until the task is ready again.</summary>
+    /// <summary>True after a suspension or an exit that is restarted in place, until the task is ready again.</summary>
     [Key(12)] public bool IsRestarting { get; init; }
 
-    /// <summary>The task passes the probe for a database's primary. Several may; a lost node's is outdated.</summary>
+    /// <summary>The task passes the role probe, which finds a database's primary. Several tasks may pass it at once,
+    /// and the value is outdated if the node is lost.</summary>
     [Key(13)] public bool IsPrimary { get; init; }
 
-    /// <summary>Null if version 0.4 or earlier wrote the error, or must read it. Use <see cref="Details"/>.</summary>
+    /// <summary>Null if version 0.4 or earlier wrote the status or must read it. Use <see cref="Details"/>.</summary>
     [Key(14)] public TaskError? StoredDetails
     {
         get => _rare.Details;
@@ -99,7 +100,7 @@ public sealed record TaskStatus
     /// <summary>A volume did not get its uploaded files. <see cref="Notice"/> names it.</summary>
     [Key(16)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>The task is to stop, but waits for a long request, and can serve other requests meanwhile.</summary>
+    /// <summary>The task's stop is waiting for a long request. The task can serve other requests meanwhile.</summary>
     [Key(17)] public bool AwaitsLongRequest { get; init; }
 
     /// <summary>When the kernel killed a process for lack of memory. It outlasts a restart in place.</summary>
@@ -118,7 +119,7 @@ public sealed record TaskStatus
     /// <summary>The task has run, but its node has not confirmed the end of its min-ready period.</summary>
     public bool AwaitsMinReady => StoredMinReady == MinReadyKind.WithFallback;
 
-    /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
+    /// <summary>Unlike <see cref="State"/>, this goes back to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
 
     /// <summary>The task may receive connections. A running task with an error is unready or about to stop.</summary>
@@ -132,7 +133,7 @@ public sealed record TaskStatus
         ? MountSources.Overlap(path, refused)
         : ReleasedTexts.CannotMount(this, path);
 
-    /// <summary>Arrays compare by reference, and there are several empty instances.</summary>
+    /// <summary>Immutable arrays compare by reference, so this also treats all empty arrays as equal.</summary>
     private static bool IsSame<T>(ImmutableArray<T> first, ImmutableArray<T> other) =>
         first == other || (first.IsDefaultOrEmpty && other.IsDefaultOrEmpty);
 

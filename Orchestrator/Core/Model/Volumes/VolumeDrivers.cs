@@ -3,16 +3,15 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Classifies a volume by its driver and options.</summary>
 public static class VolumeDrivers
 {
     private const string Local = "local";
 
-    /// <summary>Engines add it to the name of a plugin that was given without a tag.</summary>
+    /// <summary>Docker appends this tag to a plugin name that has none.</summary>
     private const string DefaultTag = ":latest";
 
-    /// <summary>The data is on the node's own disk, unlike with plugins, network file systems and tmpfs. A volume that
-    /// binds a directory may be either, and is treated like a bind mount.</summary>
+    /// <summary>Whether the data is on the node's own disk. False for plugins, network file systems and tmpfs. Also
+    /// false for a volume that binds a host directory, which may be local or remote, like a bind mount.</summary>
     public static bool IsLocal(DriverConfig? driver) => driver is null || (NameOf(driver) == Local
         && driver.Options.GetValueOrDefault("type", "") is "" or "ext2" or "ext3" or "ext4" or "xfs" or "btrfs" or "zfs"
         && !IsBind(driver));

@@ -37,7 +37,6 @@ public static class MapDifference
         }
     }
 
-    /// <summary>Reads a map in order, a page at a time.</summary>
     private sealed class Reader<T>(Page<T>? root) where T : class
     {
         /// <summary>The positions in the ancestors of <see cref="_branch"/>.</summary>

@@ -25,7 +25,6 @@ internal static class JsonTree
         : fields.TryGetPropertyValue(name, out var exact) ? exact
         : fields.FirstOrDefault(field => field.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
 
-    /// <summary>Replaces the field, matching its name case-insensitively.</summary>
     public static void Set(this JsonObject fields, string name, JsonNode? value) => fields[
         fields.Select(field => field.Key).FirstOrDefault(key => key.Equals(name, StringComparison.OrdinalIgnoreCase))
         ?? name] = value;
@@ -54,7 +53,6 @@ internal static class JsonTree
         StringMap.Empty.SetItems(
             node.Field(name).Members().Select(member => KeyValuePair.Create(member.Key, member.Value.Text())));
 
-    /// <summary>Clones the items that already have a parent.</summary>
     public static JsonArray ToJson(this IEnumerable<JsonNode> items) =>
         new([.. items.Select(item => item.Parent is null ? item : item.DeepClone())]);
 

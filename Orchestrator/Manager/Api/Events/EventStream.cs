@@ -14,7 +14,8 @@ internal static class EventStream
         await foreach (var change in manager.Store.WatchAsync(0, ct))
         {
             var log = change.Snapshot.Events;
-            // Earlier events belong to a removed namespace of the same name. The default one's row has another key.
+            // Events before this time belong to a removed namespace of the same name. For the default namespace, the
+            // lookup finds nothing, because its record has a different key.
             var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
                 ?? DateTimeOffset.MinValue;
             var next = log.After(cursor).Where(evt => IsVisible(evt, manager.Namespace, since))

@@ -25,7 +25,8 @@ internal static class BuiltImages
             manager.Require(PushAny, "this cluster restricts registries, so push the image to an allowed registry");
         // An older manager would let other namespaces run the image.
         ClusterFormat.Require(manager, Formats.DataSafety, "private images");
-        // The caller must control these services: a deploy webhook or another user's update may give them the image.
+        // A deploy webhook or another user's update may deploy the image to any service that uses its repository, so
+        // the caller must control all such services.
         var repository = PrivateImages.RepositoryOf(image.Text);
         foreach (var service in state.Services.Values)
             if (service.Spec.Template.AllImages().Any(used => PrivateImages.RepositoryOf(used) == repository))

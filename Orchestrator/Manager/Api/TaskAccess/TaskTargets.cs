@@ -5,7 +5,6 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
-/// <summary>Resolves a user's reference to a running task.</summary>
 internal static class TaskTargets
 {
     private const string OrdinalSuffix = "-{{.Task.Ordinal}}";

@@ -7,10 +7,9 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>
-/// Issues and verifies the signed metadata (identity) that a node stores beside its copy of a volume, so that managers
-/// restored from a backup can find the newest copy: the one with the highest generation. Without a signature, a
-/// compromised worker or a host of another cluster could pretend to have it. A stale copy's identity also names the
-/// copy that replaced it (its successor), and each identity names the last cluster restore (fork). Pure.
+/// Issues and verifies volume identities: signed metadata that a node stores beside its copy of a volume. Managers that
+/// were restored from a backup use it to find the newest copy, which has the highest generation. The signature prevents
+/// a compromised worker, or a host of another cluster, from claiming to have that copy. Pure.
 /// </summary>
 internal static class VolumeIdentities
 {
@@ -25,22 +24,23 @@ internal static class VolumeIdentities
         return
         [
             .. from copy in state.VolumesOn(node)
-               where copy.Removal.Length == 0
+               where copy.Removal.Length == 0 // no removal is pending
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault())
-               where copy.Hold is not { IsLoading: true }
+               where copy.Hold is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
                select new VolumeIdentityUpdate
                {
                    Volume = VolumeReference.To(copy),
                    Identity = identity with
                    {
-                       Successor = SuccessorOf(state, copy), Fork = state.Cluster?.Forks.LastOrDefault()?.Id,
+                       Successor = SuccessorOf(state, copy),
+                       Fork = state.Cluster?.Forks.LastOrDefault()?.Id, // the last cluster restore
                    },
                },
         ];
     }
 
-    /// <summary>Keeps only authentic identities that are newer than the state; others would bloat the log.</summary>
+    /// <summary>Keeps only authentic identities that are newer than the state, to keep the Raft log small.</summary>
     public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported)
     {
         return reported with
@@ -63,6 +63,7 @@ internal static class VolumeIdentities
         }
     }
 
+    /// <summary>The copy that replaced a stale copy, as in a failover: the next newer usable copy.</summary>
     private static VolumeSuccessor? SuccessorOf(StateSnapshot state, Volume copy)
     {
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)

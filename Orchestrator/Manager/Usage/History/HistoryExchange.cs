@@ -4,14 +4,14 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>Requests the frames of the usage history that a manager lacks.</summary>
+/// <summary>Requests the parts of the usage history that a manager lacks.</summary>
 [MessagePackObject]
 public sealed record HistoryRequest
 {
     [Key(0)] public ImmutableArray<HistoryGap> Gaps { get; init; } = [];
 }
 
-/// <summary>The frames of one tier that begin in a half-open range of Unix seconds.</summary>
+/// <summary>The missing samples of one resolution, in a half-open range of Unix seconds.</summary>
 [MessagePackObject]
 public sealed record HistoryGap
 {
@@ -22,8 +22,8 @@ public sealed record HistoryGap
     [Key(2)] public long Until { get; init; }
 }
 
-/// <summary>Fills gaps in a manager's usage history from another manager. A tier is one resolution, and a frame holds
-/// the rows of one time step. A response is a sequence of frames, in the file format.</summary>
+/// <summary>Fills gaps in a manager's usage history from another manager. A response is a sequence of frames in the
+/// history's file format. Each frame holds the samples of all time series for one time bucket.</summary>
 internal static class HistoryExchange
 {
     /// <summary>POST, managers only: <see cref="HistoryRequest"/> → frames.</summary>
@@ -63,7 +63,7 @@ internal static class HistoryExchange
         return new HistoryRequest { Gaps = gaps.DrainToImmutable() };
     }
 
-    /// <summary>Writes the finest tier first, and the newest frames first.</summary>
+    /// <summary>Writes the finest resolution first, and within it the newest frames first.</summary>
     public static async Task RespondAsync(
         HistoryStore history, HistoryRequest request, Stream output, CancellationToken ct)
     {
@@ -110,12 +110,12 @@ internal static class HistoryExchange
     private static IEnumerable<long> Requested(HistoryStore history, HistoryTier tier, HistoryRequest request)
     {
         var gaps = request.Gaps.Where(gap => gap.Step == tier.Step).OrderBy(gap => gap.From).ToArray();
-        var starts = Array.ConvertAll(gaps, gap => gap.From);
+        var gapStarts = Array.ConvertAll(gaps, gap => gap.From);
         return history.FrameStarts(tier).Where(start =>
         {
-            var found = Array.BinarySearch(starts, start);
-            var last = found >= 0 ? found : ~found - 1;
-            return last >= 0 && start < gaps[last].Until;
+            var found = Array.BinarySearch(gapStarts, start);
+            var gapIndex = found >= 0 ? found : ~found - 1; // the last gap that begins at or before the frame
+            return gapIndex >= 0 && start < gaps[gapIndex].Until;
         });
     }
 }

@@ -12,7 +12,6 @@ namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 /// <param name="Network">the engine's id of the network to join</param>
 public sealed record AttachSocketRequest(string Join = "", string Leave = "", string Network = "")
 {
-    /// <summary>The maximum length of a request or response, in bytes.</summary>
     public const int MaxLineBytes = 64 * 1024;
 }
 
@@ -20,7 +19,6 @@ public sealed record AttachSocketRequest(string Join = "", string Leave = "", st
 /// <param name="Error">why the container cannot join, for the engine's user</param>
 public sealed record AttachSocketResponse(string Attachment = "", string Error = "")
 {
-    /// <summary>The error for a network that only tasks may join.</summary>
     public const string NotAttachable =
         "only service tasks can join this network; create the network with --attachable to allow other containers";
 }
@@ -30,9 +28,8 @@ public sealed record AttachSocketResponse(string Attachment = "", string Error =
 public sealed partial class AttachSocketJson : JsonSerializerContext;
 
 /// <summary>Sends requests to the daemon on behalf of standalone containers.</summary>
-/// <param name="socket">path of the daemon's socket</param>
-/// <param name="work">runs leave requests in the background, because a waiting engine stops no containers</param>
-internal sealed class AttachSocketClient(string socket, HelperWork work, TimeProvider time)
+/// <param name="work">runs leave requests in the background: while the engine waits, it cannot stop containers</param>
+internal sealed class AttachSocketClient(string socketPath, HelperWork work, TimeProvider time)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
@@ -80,7 +77,7 @@ internal sealed class AttachSocketClient(string socket, HelperWork work, TimePro
         using var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), linked.Token);
+            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), linked.Token);
             await using var stream = new NetworkStream(connection);
             var payload = JsonSerializer.SerializeToUtf8Bytes(request, AttachSocketJson.Default.Request);
             await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], linked.Token);

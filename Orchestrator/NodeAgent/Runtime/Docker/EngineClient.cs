@@ -119,7 +119,6 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
-            // Already removed.
         }
     }
 
@@ -158,7 +157,6 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
     }
 
-    /// <summary>Maps a failure that occurs while reading a stream.</summary>
     internal RuntimeException ConnectionLost(Exception e) => EngineFailures.Unreachable(Endpoint, e);
 
     private async ValueTask<DockerClient> GetClientAsync(CancellationToken ct) =>

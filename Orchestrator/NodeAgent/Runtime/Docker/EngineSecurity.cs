@@ -3,7 +3,6 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Applies a task's security context and restrictions on a Docker engine.</summary>
 internal static class EngineSecurity
 {
     public static Engine.CreateContainerParameters AddTo(Engine.CreateContainerParameters body, RuntimeTask task)

@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Converts the Docker engine's timestamp formats.</summary>
 internal static class EngineTime
 {
     private const string SecondsFormat = "yyyy-MM-ddTHH:mm:ss";

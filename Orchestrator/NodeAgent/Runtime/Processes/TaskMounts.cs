@@ -17,13 +17,13 @@ internal sealed class TaskMounts(TaskDirectory directory)
     /// <summary>The flags that <c>statvfs</c> and <c>mount</c> share: ro, nosuid, nodev, noexec.</summary>
     private const uint Restrictions = LibC.MS_RDONLY | LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC;
 
-    /// <summary>The task controls the content of these mounts, so no link in them is followed.</summary>
+    /// <summary>The task controls the content of these mounts, so symbolic links in them are never followed.</summary>
     private readonly List<string> _mountedTargets = [];
 
     /// <summary>Directories that exist only in this namespace.</summary>
     private readonly HashSet<string> _privateDirectories = new(StringComparer.Ordinal);
 
-    /// <summary>Shadows that become read-only, so that a write which the host would never see fails.</summary>
+    /// <summary>The tmpfs mounts to make read-only, so that writes fail instead of being lost to the host.</summary>
     private readonly List<SafeFileHandle> _readOnlyShadows = [];
 
     private readonly List<SafeFileHandle> _handles = [];
@@ -81,7 +81,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         Mount(stage, PathOf(point), LibC.MS_MOVE, $"mount {mount.Source} at {mount.Target}");
     }
 
-    /// <summary>Follows the target's existing directories on the host, and creates the rest privately.</summary>
+    /// <summary>Walks the part of the target that exists on the host, and creates the rest for this task.</summary>
     private SafeFileHandle OpenMountPoint(string target, bool isFile, string taskRoot)
     {
         var (names, path, i) = (PathComponents(target), "/", 0);
@@ -120,7 +120,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         Mount(stage, path, LibC.MS_MOVE, $"mount a tmpfs at {path}");
         if (path == "/")
             Check(LibC.chroot(PathOf(shadow)), "change the task's root directory");
-        if (path != "/run" && !stat.Mode.HasFlag(UnixFileMode.OtherWrite)) // /run and the likes of /tmp stay writable
+        if (path != "/run" && !stat.Mode.HasFlag(UnixFileMode.OtherWrite)) // /run and world-writable ones stay writable
             _readOnlyShadows.Add(shadow);
     }
 
@@ -169,7 +169,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         return path;
     }
 
-    /// <summary>A remount clears the flags that it does not repeat.</summary>
+    /// <summary>Adds flags to a mount. A remount clears every flag that is not passed again.</summary>
     private static void RemountWithFlags(string path, uint flags)
     {
         Check(LibC.statvfs(path, out var status), "read the flags of a mount");

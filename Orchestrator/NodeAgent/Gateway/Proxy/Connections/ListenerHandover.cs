@@ -11,6 +11,7 @@ internal static class ListenerHandover
     private const int AttachReusePortFilter = 51;
     private const byte ReturnConstant = 6;
 
+    /// <summary>How long TCP handshakes that began on the old listeners get to complete.</summary>
     private static readonly TimeSpan HandshakeTime = TimeSpan.FromSeconds(1);
 
     /// <summary>Call it before closing the listeners, while they still accept connections.</summary>
@@ -25,7 +26,7 @@ internal static class ListenerHandover
         }
         catch (SocketException)
         {
-            return; // open connections must still be drained
+            return; // the error is ignored, because the caller must still drain its open connections
         }
         await Task.Delay(HandshakeTime, time);
     }
