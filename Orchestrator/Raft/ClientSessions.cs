@@ -23,7 +23,6 @@ internal sealed class ClientSessions(
     private ulong _forgottenThrough;
 
     /// <summary>Decides whether to apply the command, or returns the result of an earlier copy.</summary>
-    /// <param name="index">the command's log index</param>
     public DedupResult Begin(in CommandEnvelope envelope, ulong index)
     {
         if (!_byClient.TryGetValue(envelope.Client, out var known))

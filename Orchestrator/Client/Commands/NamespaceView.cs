@@ -6,7 +6,6 @@ namespace Orchestrator.Client.Commands;
 
 /// <summary>One namespace of a command that covers all of them.</summary>
 /// <remarks>Each gets its own requests, so managers authorize them as usual, and version 0.3 works too.</remarks>
-/// <param name="Run">the command in this namespace</param>
 /// <param name="IsCurrent">whether this is the user's selected namespace</param>
 internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent)
 {

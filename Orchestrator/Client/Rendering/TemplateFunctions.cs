@@ -13,7 +13,6 @@ internal static class TemplateFunctions
         "println", "truncate",
     ];
 
-    /// <exception cref="TemplateException">the node calls an unknown function</exception>
     public static void Check(TemplateNode node)
     {
         if (node is not CallNode { Function: var name } || Names.Contains(name))

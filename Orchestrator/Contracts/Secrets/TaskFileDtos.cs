@@ -146,7 +146,6 @@ public sealed record FileVersionDto
     /// <summary>The stack that deploys it; absent if there is none.</summary>
     public string? Stack { get; set; }
 
-    /// <summary>The services that refer to this version.</summary>
     public IReadOnlyList<FileUserDto> Services { get; set; } = [];
 }
 

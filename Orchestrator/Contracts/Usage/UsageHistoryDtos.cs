@@ -50,7 +50,6 @@ public sealed record UsageMarkDto
 
     public int Deployments { get; set; }
 
-    /// <summary>The revision of the last deployment.</summary>
     public ulong? Revision { get; set; }
 
     public int Scalings { get; set; }

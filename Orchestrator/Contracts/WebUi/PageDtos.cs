@@ -42,7 +42,6 @@ public sealed record PageSessionDto
     /// <summary>The name of the responding host.</summary>
     public string Node { get; set; } = "";
 
-    /// <summary>The namespace of the request.</summary>
     public string Namespace { get; set; } = "";
 
     /// <summary>Absent for a token of <c>swarmnet ui</c>, as are the permissions.</summary>

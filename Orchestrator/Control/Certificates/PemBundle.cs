@@ -133,7 +133,6 @@ public sealed record PemCertificate
 
     public required DateTimeOffset NotAfter { get; init; }
 
-    /// <exception cref="CryptographicException">not a certificate</exception>
     public static PemCertificate Parse(byte[] der)
     {
         using var certificate = X509CertificateLoader.LoadCertificate(der);

@@ -2,22 +2,22 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>The gateway shows a maintenance page instead of a service, or of one host and path (a scope; empty for the
-/// whole service). A page that a user set manually survives stack deployments and their rollbacks. Pure.</summary>
+/// <summary>The gateway can show a maintenance page instead of a service. A page's scope is one host and path, or empty
+/// for the whole service. A page that a user set manually survives stack deployments and rollbacks. Pure.</summary>
 public static class MaintenancePages
 {
     public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
         .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
 
     /// <summary>The scopes whose page counts as manually set after this update.</summary>
-    /// <param name="isManual">neither a deployment nor a rollback makes the change</param>
+    /// <param name="isManual">true unless a deployment or a rollback makes the change</param>
     public static ImmutableArray<string> ManualAfter(Service old, ServiceSpec next, bool isManual) =>
     [
         .. ScopesOf(next).Where(scope =>
             old.ManualMaintenance.Contains(scope) || (isManual && !ScopesOf(old.Spec).Contains(scope))),
     ];
 
-    /// <summary>Adds the service's manual pages to a spec that has none in their scopes.</summary>
+    /// <summary>Copies the service's manual pages to a new spec, unless it has a page for the same scope.</summary>
     public static ServiceSpec KeepManual(Service? old, ServiceSpec spec)
     {
         if (old is not { ManualMaintenance.IsEmpty: false } || !GatewayOptions.Domains.IsSet(spec))

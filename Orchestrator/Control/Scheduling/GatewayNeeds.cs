@@ -9,7 +9,6 @@ namespace Orchestrator.Control.Scheduling;
 internal static class GatewayNeeds
 {
     /// <param name="current">the service's current spec</param>
-    /// <param name="networks">the task's networks</param>
     public static AgentAbilities Of(StateSnapshot state, ServiceSpec current, ImmutableArray<SwarmNetwork> networks)
     {
         if (networks.IsEmpty || state.Format < Formats.Gateway || !state.Nodes.Values.Any(LacksProxy))

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling;
 /// <summary>
 /// Keeps the reservations and host ports of a task stopped by an update, backup, restore or volume move, until its
 /// replacement is placed. They are derived from the state, and added to the nodes' usage for one scheduling decision.
-/// A task's "owners" are the tasks whose network or volumes it shares, as with <c>network_mode: service:NAME</c>.
+/// A task depends on the tasks whose network or volumes it shares, as with <c>network_mode: service:NAME</c>.
 /// </summary>
 internal sealed class RetainedResources
 {
@@ -49,7 +49,8 @@ internal sealed class RetainedResources
         return null;
     }
 
-    /// <summary>Frees a service's resources for its placement. The next call reserves unused ones again.</summary>
+    /// <summary>Releases a service's retained resources so that its tasks can be placed on them. Resources that the
+    /// previous call released, and that no task took, are reserved again.</summary>
     /// <param name="isNext">whether the replacement is about to be placed</param>
     public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
     {
@@ -95,15 +96,15 @@ internal sealed class RetainedResources
                 continue;
             var move = moves.Find(candidate => IsMovedBy(candidate, old));
             Reserve(task, old, move?.Target);
-            // Until its switch (cutover) to the target node, a move that fails returns to its source.
+            // Before the cutover, a failed move returns the task to its source node, so reserve resources there too.
             if (move is null || move.IsBeforeSwitch)
                 Reserve(task, old, old.NodeId);
         }
     }
 
     /// <summary>
-    /// Whether the move keeps its tasks stopped. The lock (Hold) on the source volume is checked as well as the phase:
-    /// a dry run of the switch releases the lock without changing the phase, and counts the tasks itself.
+    /// Whether the move keeps its tasks stopped. This checks the lock on the source volume as well as the phase: a dry
+    /// run of the cutover releases the lock without changing the phase, and accounts for the tasks itself.
     /// </summary>
     private bool IsStoppingTasks(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
@@ -120,10 +121,10 @@ internal sealed class RetainedResources
             return;
         var retained = new Reservation(task, stopped, node);
         SetReserved(retained, true);
-        // Listed under its owners' services too, so that resources kept for the task never block an owner's placement.
-        foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
-            if (!_byService.TryAdd(owner.ServiceId, [retained]))
-                _byService[owner.ServiceId].Add(retained);
+        // Also listed under the services that the task depends on, so that its resources never block their placement.
+        foreach (var related in AvailabilityGate.WithOwners(_state, stopped))
+            if (!_byService.TryAdd(related.ServiceId, [retained]))
+                _byService[related.ServiceId].Add(retained);
     }
 
     private void SetReserved(Reservation entry, bool reserves)

@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>Starts each slot of an <see cref="IdentityOptions.Ordered"/> service once lower slots are ready.</summary>
-/// <remarks>Only first starts wait, because the members of a quorum become ready only together.</remarks>
+/// <remarks>Only a slot's first start waits. Restarted members of a quorum can only become ready together.</remarks>
 public static class OrderedStart
 {
     /// <summary>The task's slot has never been allowed to start. Meaningful only in an ordered service.</summary>

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Cleans up a removed service: stops its tasks, then deletes them, its revisions and webhooks.</summary>
 internal static class Removal
 {
-    /// <summary>Tasks stop after those of dependent services. Polled: their end triggers no reconciliation.</summary>
+    /// <summary>Tasks stop after those of dependent services, whose end raises no event here and is polled.</summary>
     private static readonly TimeSpan DependentsPoll = TimeSpan.FromMilliseconds(250);
 
     public static Decision Decide(TaskPlan plan, ServiceId service)

@@ -1,6 +1,5 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>A new snapshot and its changed keys.</summary>
 /// <param name="Keys">the keys changed since the reader's last snapshot; null if the reader must resync</param>
 public sealed record StateChange(StateSnapshot Snapshot, ImmutableArray<ChangedKey>? Keys);
 

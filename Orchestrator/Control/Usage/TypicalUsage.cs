@@ -8,7 +8,7 @@ internal sealed class TypicalUsage
 {
     private static readonly TimeSpan Smoothing = TimeSpan.FromMinutes(5);
 
-    /// <summary>Earlier samples of a task would make a large new service look small.</summary>
+    /// <summary>A new service's tasks are ignored this long, because their startup usage is misleadingly low.</summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the average is kept for a service without tasks, such as a nightly job.</summary>

@@ -17,7 +17,6 @@ public enum TlsMode
     Off,
 }
 
-/// <summary>The <see cref="ServiceOptions"/> for domains.</summary>
 public static class GatewayOptions
 {
     private const int MaxDomains = 500;

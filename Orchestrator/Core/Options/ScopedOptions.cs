@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>Combines a service's gateway options with "items": overrides for one host or path prefix. Pure.</summary>
+/// <summary>Combines a service's gateway options with their overrides for one host or path prefix. Pure.</summary>
 public static class ScopedOptions
 {
     private const int MaxScopes = 200;
@@ -16,7 +16,7 @@ public static class ScopedOptions
                select (host, path);
     }
 
-    /// <summary>The labels in effect. A longer path wins, and for equal paths, an item that names the host.</summary>
+    /// <summary>The labels in effect. The longest path wins; for equal paths, an override with a host wins.</summary>
     public static ImmutableSortedDictionary<string, string> LabelsAt(ServiceSpec spec, string host, string path)
     {
         var labels = spec.Labels;
@@ -58,11 +58,11 @@ public static class ScopedOptions
         return null;
     }
 
-    /// <summary>Whether any of the domains receives requests to which the item applies.</summary>
+    /// <summary>Whether any of the domains receives requests to which the override applies.</summary>
     public static bool IsServed(ScopedOption item, ImmutableArray<HttpRoute> domains) =>
         domains.Any(route => Overlaps(item, route));
 
-    /// <summary>Replaces the items, and omits those that apply to none of the domains.</summary>
+    /// <summary>Replaces the spec's overrides, and omits those that apply to none of its domains.</summary>
     public static ServiceSpec WithItems(ServiceSpec spec, IEnumerable<ScopedOption> items)
     {
         var domains = GatewayOptions.Domains.Of(spec);

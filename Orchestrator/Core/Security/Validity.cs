@@ -11,7 +11,8 @@ public readonly record struct Validity(DateTimeOffset NotBefore, DateTimeOffset 
 
     public bool Contains(DateTimeOffset now) => now >= NotBefore && now <= NotAfter;
 
-    /// <summary>At 50-80 %: jitter spreads nodes that joined together; the rest covers a long manager outage.</summary>
+    /// <summary>Renewal is due at 50-80 % of the lifetime. The jitter spreads out nodes that joined together, and the
+    /// remaining lifetime covers a long manager outage.</summary>
     /// <param name="random">a random number in [0, 1), drawn once for each certificate</param>
     public DateTimeOffset RenewAt(double random) => NotBefore + ((NotAfter - NotBefore) * (0.5 + (0.3 * random)));
 

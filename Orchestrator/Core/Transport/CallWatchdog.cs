@@ -15,7 +15,7 @@ public sealed class CallWatchdog(TimeProvider clock)
 
     private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <param name="body">the call is over when it ends</param>
+    /// <param name="body">writes the request body; when it ends, the call must complete within the limit</param>
     public async Task WatchBodyAsync(Task body)
     {
         try
@@ -29,7 +29,7 @@ public sealed class CallWatchdog(TimeProvider clock)
     }
 
     /// <param name="call">disposes its own resources; abandoned if it does not complete in time</param>
-    /// <param name="ct">the call is over when it is cancelled; the call's own token is cancelled soon after</param>
+    /// <param name="ct">cancelling it starts the time limit, and cancels the call's own token asynchronously</param>
     /// <exception cref="IOException">the call was abandoned</exception>
     public async Task RunAsync(Func<CancellationToken, Task> call, CancellationToken ct)
     {

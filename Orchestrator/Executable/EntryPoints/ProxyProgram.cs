@@ -46,7 +46,7 @@ internal static class ProxyProgram
             terminated.TrySetResult();
         });
 
-        // The daemon writes the file and then sends it to every socket, so this order misses no configuration.
+        // The daemon writes the config file, then sends it to every control socket. Listening first misses no update.
         var pid = Environment.ProcessId;
         using var control = new ControlSocket(Path.Combine(options.RuntimeDirectory, ProxyFiles.Socket(pid)));
         var state = new ProxyState($"{pid}-{time.GetUtcNow().ToUnixTimeMilliseconds()}", time);

@@ -11,7 +11,6 @@ public enum Severity
     Error,
 }
 
-/// <summary>The result of one diagnostic check.</summary>
 /// <param name="Check">the one-word name of the check</param>
 /// <param name="Summary">the observed state</param>
 /// <param name="Detail">the consequence; empty when all is well, like <paramref name="Fix"/></param>

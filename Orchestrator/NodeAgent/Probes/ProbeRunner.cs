@@ -27,7 +27,6 @@ internal sealed class ProbeRunner(IContainerRuntime runtime, TimeProvider clock)
     public Func<ImmutableArray<string>, CancellationToken, Task<ImmutableArray<string>>> Expand { get; init; } =
         static (args, _) => Task.FromResult(args);
 
-    /// <summary>Removes secrets from a command's output.</summary>
     public Func<string, CancellationToken, Task<string>> Redact { get; init; } =
         static (output, _) => Task.FromResult(output);
 

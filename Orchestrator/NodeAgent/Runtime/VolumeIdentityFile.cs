@@ -41,7 +41,7 @@ internal static class VolumeIdentityFile
         return true;
     }
 
-    /// <summary>Drops the oldest identities from an oversized list: a cluster backup most likely has those.</summary>
+    /// <summary>Drops the oldest identities from an oversized list, as a cluster backup probably has them.</summary>
     public static ImmutableArray<EngineVolume> WithinLimit(EngineVolume[] volumes)
     {
         var bytes = volumes.Sum(volume => volume.Name.Length + BytesPerVolume);
@@ -54,8 +54,8 @@ internal static class VolumeIdentityFile
     private static string? PathOf(string? dataDir) =>
         Path.GetFileName(dataDir) == "_data" ? Path.Combine(Path.GetDirectoryName(dataDir)!, Name) : null;
 
-    /// <summary>One field per line. Then follow, in the same format, the volume that replaced this one, and last the ID
-    /// of the cluster restore that issued the identity (its "fork"). Version 0.4 ignores these two.</summary>
+    /// <summary>Writes one field per line, then the identity of the volume that replaced this one, then the ID of the
+    /// cluster restore that issued the identity. Version 0.4 ignores the last two parts.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,

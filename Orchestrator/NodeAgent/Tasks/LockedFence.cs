@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Self-fencing on a manager that awaits its autolock key, and so has no agent to run <see cref="Fence"/>:
-/// when the node's lease expires, stops its exclusive tasks, of which two must never run for one replica.</summary>
+/// <summary>Stops the node's exclusive (at-most-one) tasks when its lease expires while the manager is waiting for its
+/// autolock key. Such a manager has no agent to run <see cref="Fence"/>.</summary>
 /// <param name="directory">the agent's data directory</param>
 internal sealed partial class LockedFence(string directory, Func<HostUptime> uptime, TimeProvider time, ILogger log)
 {

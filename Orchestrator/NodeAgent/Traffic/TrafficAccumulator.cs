@@ -38,8 +38,8 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
 
     public IEnumerable<AttemptCounters> Attempts => _attempts.Values.Select(row => row.Value);
 
-    /// <param name="config">supplies the names</param>
-    /// <param name="now">monotonic</param>
+    /// <param name="config">supplies the names of the services and callers</param>
+    /// <param name="now">the time of a monotonic clock</param>
     public void Add(ImmutableArray<ProxyReport> reports, ProxyConfig config, TimeSpan now)
     {
         var names = new SeriesNames(config);

@@ -34,7 +34,6 @@ internal sealed class FollowerState(RaftState state)
             AppendEntries(append);
     }
 
-    /// <summary>After a flush, sends the pending acknowledgement, if any.</summary>
     public void OnDurable()
     {
         if (!_isAckPending || _term != state.Term || state.Role != RaftRole.Follower || state.Leader.IsNone)

@@ -2,7 +2,7 @@ namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
 /// The leader's side of ReadIndex. A read takes the commit index at the start of a heartbeat round, and completes when
-/// a quorum has acknowledged that round, which confirms the leadership. A ticket is a read's request ID.
+/// a quorum has acknowledged that round, which confirms the leadership.
 /// </summary>
 internal sealed class ReadRounds(RaftState state)
 {
@@ -14,9 +14,9 @@ internal sealed class ReadRounds(RaftState state)
 
     public bool IsConfirming => _inFlight.Count > 0;
 
-    public void Add(MemberId from, ulong ticket)
+    public void Add(MemberId from, ulong requestId)
     {
-        var read = new ReadInRound(from, ticket, 0, 0);
+        var read = new ReadInRound(from, requestId, 0, 0);
         if (_waiting.Count + _inFlight.Count < state.Options.MaxPendingReads)
             _waiting.Add(read);
         else
@@ -48,11 +48,11 @@ internal sealed class ReadRounds(RaftState state)
     private void Reply(ReadInRound read)
     {
         if (read.From == state.Self)
-            state.Outbox.CompleteRead(new ReadReady(read.Ticket, read.Index));
+            state.Outbox.CompleteRead(new ReadReady(read.RequestId, read.Index));
         else
             state.Outbox.Send(
-                new Message.ReadIndexReply(state.Self, read.From, state.Term, read.Ticket, read.Index));
+                new Message.ReadIndexReply(state.Self, read.From, state.Term, read.RequestId, read.Index));
     }
 
-    private readonly record struct ReadInRound(MemberId From, ulong Ticket, ulong Round, ulong Index);
+    private readonly record struct ReadInRound(MemberId From, ulong RequestId, ulong Round, ulong Index);
 }

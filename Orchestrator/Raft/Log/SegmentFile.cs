@@ -1,6 +1,5 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A segment opened for reading, with the cipher for its key.</summary>
 internal sealed class SegmentFile : IDisposable
 {
     private SegmentFile(FileWindow window, SealedHeader header, RecordCipher cipher)

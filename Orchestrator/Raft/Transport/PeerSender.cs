@@ -132,7 +132,6 @@ internal sealed partial class PeerSender : IAsyncDisposable
         return true;
     }
 
-    /// <summary>Logs a reason once, not at each attempt.</summary>
     private void LogOnce(string problem)
     {
         if (problem != _problem)

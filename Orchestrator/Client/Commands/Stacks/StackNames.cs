@@ -28,7 +28,6 @@ internal static class StackNames
     public static string? OriginOf(IReadOnlyDictionary<string, string>? labels) =>
         labels?.GetValueOrDefault(ManifestLabels.Origin);
 
-    /// <summary>The services of all stacks, grouped by stack name in natural order.</summary>
     public static async Task<IReadOnlyList<IGrouping<string, ServiceDto>>> ListAsync(
         Invocation run, CancellationToken ct)
     {

@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 
 /// <summary>
 /// Translates the annotations of the Ingress routes to one workload. A value that all routes share becomes a label of
-/// the service. One that differs becomes a scoped option (for one host and path), or is reported if it cannot be.
+/// the service. A value that differs becomes a per-route override, or is reported if the option has no overrides.
 /// </summary>
 /// <param name="byHost">all routes of the namespace</param>
 internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> byHost)
@@ -62,7 +62,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             if (restrictsAccess && inherited is not null && route.Field["pathType"].Text == "Exact")
                 route.Field.Error($"the paths below this one would lose the restriction of {parent!.Name}, because "
                     + "Exact is served as a prefix: use the type Prefix if that is intended");
-            // Null resets the option. One with an item per line needs that too: its items add to the inherited ones.
+            // A null value resets the option. One with an item per line is always reset, or inherited items would stay.
             var hasItemPerLine = option.Type.AllowsCommas;
             if (inherited is not null && (value is null || hasItemPerLine))
                 yield return new ScopedOption(route.Host, route.Path, option, null);
@@ -101,7 +101,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
         if (!byHost.Contains(host)) // not the host of an Ingress; a name without a dot is a Service in this namespace
             return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{target}";
 
-        // The protected application is no auth server: it may respond with 200 to every path, approving every request.
+        // The protected application must not be its own auth server: it may return 200 for every path, approving all.
         var authRoute = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
         if (authRoute is null || authRoute.Name == route.Host

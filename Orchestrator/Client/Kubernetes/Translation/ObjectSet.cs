@@ -80,7 +80,6 @@ internal sealed class ObjectSet(ManifestInput input, string ns, IEnumerable<Kube
     public Workload[] Select(LabelSelector selector) =>
         [.. Workloads.Where(workload => selector.Matches(workload.PodLabels))];
 
-    /// <summary>The labels of something that is planned from the object.</summary>
     public ImmutableSortedDictionary<string, string> LabelsOf(KubernetesObject obj) => obj.Labels
         .SetItem(StackLabels.Namespace, input.Stack).SetItem(ManifestLabels.Origin, obj.Origin);
 

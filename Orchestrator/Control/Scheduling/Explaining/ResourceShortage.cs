@@ -2,7 +2,6 @@ using System.Globalization;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Describes each resource that a node lacks for a pending task.</summary>
 internal static class ResourceShortage
 {
     public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)

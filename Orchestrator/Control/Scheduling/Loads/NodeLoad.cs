@@ -51,7 +51,8 @@ internal sealed class NodeLoad
 
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
 
-    /// <summary>Uses the lower of prediction and latest sample, so that a spike or an estimate moves no task.</summary>
+    /// <summary>Uses the lower of the prediction and the latest sample, so that neither a spike nor an estimate causes
+    /// a task to be moved.</summary>
     public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.LowMargin - Reading.Estimated);
 
     /// <inheritdoc cref="LowScoreWith"/>

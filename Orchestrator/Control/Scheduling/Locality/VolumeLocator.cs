@@ -7,8 +7,8 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
 /// <remarks>
 /// A copy (a <see cref="Volume"/> row) is a named volume on one node, like a local PersistentVolume. All tasks use a
-/// bound copy; per-node copies are independent. A pin is a node affinity for a service's bind mounts. A hold locks a
-/// copy for a backup, restore or move. A sharer uses another task's network or volumes, so both run on one node.
+/// bound copy, while per-node copies are independent. A pin is a node affinity for a service's bind mounts. A dependent
+/// uses another service's network or volumes, so both must run on one node.
 /// </remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
@@ -26,8 +26,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         where volume.IsLocal
         select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
 
-    /// <summary>Services with a sharer that has a local volume: if they moved, the sharer could not follow.</summary>
-    private HashSet<ServiceId> WithStatefulSharers => field ??=
+    /// <summary>Services with a dependent that has a local volume, and so could not follow them elsewhere.</summary>
+    private HashSet<ServiceId> WithStatefulDependents => field ??=
     [
         .. from service in state.Services.Values
            where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
@@ -37,32 +37,32 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
-    /// <summary>The pinned nodes of sharers, keyed by the service whose network or volumes they share.</summary>
-    private ILookup<ServiceId, NodeId> SharerNodes => field ??= (
+    /// <summary>The nodes to which dependents are pinned, keyed by the service that they depend on.</summary>
+    private ILookup<ServiceId, NodeId> DependentNodes => field ??= (
         from row in state.Placements.Values
         where row.Pin is not null
-        let sharer = state.ServiceNamed(row.ServiceName)
-        where sharer is not null
-        from dependency in Dependencies.Of(sharer.Spec)
-        let source = state.In(sharer.Namespace).ResolveService(dependency.Service)
-        where source is not null && HostPathPins.Of(state, sharer.Spec) is not null
+        let dependentService = state.ServiceNamed(row.ServiceName)
+        where dependentService is not null
+        from dependency in Dependencies.Of(dependentService.Spec)
+        let source = state.In(dependentService.Namespace).ResolveService(dependency.Service)
+        where source is not null && HostPathPins.Of(state, dependentService.Spec) is not null
         select (source.Id, row.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
 
-    /// <summary>Data may restrict where the tasks run: their own, a sharer's, or a dump being restored.</summary>
+    /// <summary>Whether placement may depend on the tasks' data, a dependent's data, or a database restore.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
         spec.Template.HasMounts() || HostPathPins.StoredFor(state, spec) is not null
-        || HasStatefulSharer(service) || HasPinnedSharer(service) || MayAwaitDumpRestore(spec);
+        || HasStatefulDependent(service) || HasPinnedDependent(service) || MayAwaitDumpRestore(spec);
 
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
-        if (BlockerOf(task) is { } held)
-            return held;
+        if (BlockerOf(task) is { } blocked)
+            return blocked;
         return !IsGlobal(task) && AppliesTo(task.ServiceId, spec) ? LocateMounts(task, spec) : DataLocation.Anywhere;
     }
 
-    /// <summary>Requires the nodes with the task's own data; the failover policy Always only prefers them.</summary>
-    /// <remarks>If it has no data yet or may leave it, the fallback is the nodes of the volume's other users.</remarks>
+    /// <summary>Requires the nodes that have the task's data, or only prefers them if its failover policy is Always. A
+    /// task that has no data yet, or may abandon it, prefers the nodes of the volume's other users.</summary>
     private DataLocation LocateMounts(ServiceTask task, ServiceSpec spec)
     {
         var (policy, isRebalanced) = (VolumeFailover.Of(state, task.ServiceId), IsRebalanced(task));
@@ -112,12 +112,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddPinnedOrLastNode(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
-        preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin // picks the first node
+        // A pin without paths only makes the service start beside a pinned one.
+        preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
             ? [pin.NodeId]
-            : SharerNodes[task.ServiceId]);
+            : DependentNodes[task.ServiceId]);
         if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
             return;
-        if (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData) || HasStatefulSharer(task.ServiceId))
+        if (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData) || HasStatefulDependent(task.ServiceId))
             preferred.Add(lastNode);
     }
 
@@ -128,12 +129,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.KeepsTask(state, node, task));
     }
 
-    /// <summary>A location that allows no node; null unless the task waits for a hold or for a node's report.</summary>
+    /// <summary>Returns a location that allows no node while a backup, restore or move has locked the task's volume, or
+    /// while a node has yet to report its volumes. Otherwise returns null.</summary>
     public DataLocation? BlockerOf(ServiceTask task)
     {
         var mounts = VolumeMounts.Of(state, task);
-        if ((HeldCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts)) is { } held)
-            return Blocked(held.Name, VolumeHolds.ReasonOf(held));
+        if ((LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts)) is { } locked)
+            return Blocked(locked.Name, VolumeHolds.ReasonOf(locked));
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount)
                 && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task)) is { } reason)
@@ -143,7 +145,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         static DataLocation Blocked(string volume, string? why) => new([new(volume, []) { LockReason = why }], []);
     }
 
-    private Volume? HeldCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)
+    private Volume? LockedCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
         foreach (var mount in mounts)
             foreach (var copy in _draft.CopiesOf(mount.Name))
@@ -152,7 +154,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return null;
     }
 
-    /// <summary>A global task uses its node's copy; a replica its slot's, or any without one or on failover.</summary>
+    /// <summary>A global task uses its node's copy. A replica uses its slot's copy, but may use any copy if its slot
+    /// has none or if it can fail over.</summary>
     private bool MayUse(ServiceTask task, Volume copy) => IsGlobal(task)
         ? task.PinnedNode == copy.NodeId
         : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id || MayFailOver(task);
@@ -170,7 +173,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         ? last.NodeId
         : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastTaskOf(task)?.NodeId;
 
-    /// <summary>The slot's last task still holds resources there. It may belong to a removed service.</summary>
+    /// <summary>Whether an earlier task of the slot, even of a removed service, holds resources on the node.</summary>
     public bool HasPredecessorOn(NodeId node, ServiceTask task) => LastTaskOf(task) is { } last && last.NodeId == node
         ? last.Status.State.HoldsResources()
         : state.TasksOn(node).Values.Any(old => old.Slot == task.Slot && old.ServiceId != task.ServiceId
@@ -202,7 +205,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return _draft.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
     }
 
-    /// <summary>The first slot to get a copy binds it, unless the replicas need one copy per node.</summary>
+    /// <summary>Assigns the copy to the slot. The first slot binds it, unless replicas need a copy per node.</summary>
     private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (_draft.OfSlot(mount.Name, slot) is not null)
@@ -212,7 +215,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds };
     }
 
-    /// <summary>After a reset the task must start empty, so it avoids the names of old copies on the node.</summary>
+    /// <summary>After a volume reset the task must start empty, so the copy never reuses an old copy's name.</summary>
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
         var (copies, volume) = (_draft.CopiesOf(name), WithUnusedId(task, name, node) with { IsPerNode = true });
@@ -221,7 +224,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
     }
 
-    /// <summary>Skips IDs in use: they derive from the task, which a cluster restore may place again.</summary>
+    /// <summary>Skips IDs that are in use. IDs derive from the task, which a cluster restore may place again.</summary>
     private Volume WithUnusedId(ServiceTask task, string name, Node node)
     {
         var row = _draft.New(name, node, task.Key);
@@ -238,7 +241,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             ? stale with
             {
                 IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
-                // Its data is outdated, so it gets a new data ID (lineage), and backups treat it as replaced.
+                // The reused data is outdated, so it gets a new origin ID, and backups treat it as replaced.
                 Origin = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id,
             }
             : NewCopy(task, name, node);
@@ -298,7 +301,8 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
-    /// <summary>Replicas get a copy per node. Without failover, a single-replica user forces one bound copy.</summary>
+    /// <summary>Whether replicas that share a volume name each use their own node's copy. Without failover, they must
+    /// use one bound copy instead if a single-replica service mounts the volume too.</summary>
     private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
         IsSharedByReplicas(task, mount)
         && (policy != FailoverPolicy.Never || !Sharing.HasSingleReplicaUser(mount.Name));
@@ -315,9 +319,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private bool MayFailOver(ServiceTask task) => VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never;
 
-    private bool HasStatefulSharer(ServiceId id) => !state.Volumes.IsEmpty && WithStatefulSharers.Contains(id);
+    private bool HasStatefulDependent(ServiceId id) => !state.Volumes.IsEmpty && WithStatefulDependents.Contains(id);
 
-    private bool HasPinnedSharer(ServiceId id) => !state.Placements.IsEmpty && SharerNodes.Contains(id);
+    private bool HasPinnedDependent(ServiceId id) => !state.Placements.IsEmpty && DependentNodes.Contains(id);
 
     private bool MayAwaitDumpRestore(ServiceSpec spec) =>
         !Dependencies.Of(spec).IsEmpty && (_hasDumpLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading));

@@ -7,8 +7,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>
-/// Checks a move of local volumes to another node. Volumes that one task mounts must move together, with the replicas
-/// (slots) that use them. A copy is a named volume on one node. A draft holds trial changes that are not stored. Pure.
+/// Checks whether local volumes can move to another node, by simulating the move. Volumes that one task mounts must
+/// move together, with the replica slots that use them. A copy is a named volume on one node. Pure.
 /// </summary>
 public sealed class MoveGroup
 {
@@ -95,9 +95,9 @@ public sealed class MoveGroup
             if (draft.ActiveOn(copy.Name, target.Id) is not null)
                 return $"node {name} has a copy of volume {copy.DisplayName} of its own: see swarmnet volume ls"
                     + Namespaces.Flag(copy.Namespace);
-            // Simulates a finished move. The hold (the lock on the copies) is a placeholder.
-            var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
-            VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);
+            // Simulates a completed cutover, with a placeholder for the move's lock.
+            var moveLock = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
+            VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, moveLock), [copy]);
         }
         return PlacementProblem(After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
     }
@@ -145,7 +145,7 @@ public sealed class MoveGroup
         StateStore.After(state, new Transaction { Changes = changes }, out var refusal)
         ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
 
-    /// <summary>The slot keeps its data, but needs no resources or ports.</summary>
+    /// <summary>A slot that was scaled down keeps its data, but needs no resources or ports.</summary>
     private bool IsScaledDown(ServiceTask trial) => !_state.SpecOf(trial).Mode.IsJob
         && !_state.TasksOf(trial.ServiceId).Values.Any(
             task => task.Slot == trial.Slot && task.Desired <= TaskState.Complete);

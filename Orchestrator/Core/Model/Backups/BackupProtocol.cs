@@ -20,7 +20,7 @@ public sealed record ResticStreamRequest : StreamRequest
 
     [Key(0)] public ResticOperation Operation { get; init; }
 
-    /// <summary>An earlier operation of the same backup or restore is stopped first. Empty outside of one.</summary>
+    /// <summary>The ID of the backup or restore, whose earlier operation is stopped first; empty for none.</summary>
     [Key(1)] public string RunId { get; init; } = "";
 
     [Key(2)] public ResticAccess Access { get; init; } = new();
@@ -39,7 +39,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The file that a stream is stored as.</summary>
     [Key(7)] public string FileName { get; init; } = "";
 
-    /// <summary>Files modified since then, by the node's clock, are read even if they equal the parent's.</summary>
+    /// <summary>Files modified since this time (node clock) are reread, even if they look unchanged.</summary>
     [Key(8)] public DateTimeOffset? RereadSince { get; init; }
 
     /// <summary>Sent instead of <see cref="Forget"/> by managers older than 0.4.</summary>
@@ -55,8 +55,8 @@ public sealed record ResticStreamRequest : StreamRequest
     /// with <see cref="ResticResult.IsEmptied"/>. Null for no check.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>A smaller database dump counts as wiped, which the leader checks. For files, <see cref="HadDataAt"/>
-    /// applies only below this total size. 0 for no size check.</summary>
+    /// <summary>The leader treats a database dump below this size as wiped data. In a file backup, the check of
+    /// <see cref="HadDataAt"/> applies only if the files total less than this size. 0 for no size check.</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
     /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
@@ -65,7 +65,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
     [Key(15)] public string Subset { get; init; } = "";
 
-    /// <summary>With <see cref="HadDataAt"/>: below this total size, even one new file counts as wiped.</summary>
+    /// <summary>Below this total size, <see cref="HadDataAt"/> applies even to a volume with a single file.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
 }
 
@@ -121,7 +121,7 @@ public sealed record ResticAccess
     public override string ToString() => Location;
 }
 
-/// <summary>Without content, a heartbeat.</summary>
+/// <summary>A frame from the manager. An empty frame is a heartbeat.</summary>
 [MessagePackObject]
 public sealed record ResticInput
 {
@@ -181,13 +181,13 @@ public sealed record ResticResult
 [MessagePackObject]
 public sealed record ResticSnapshot
 {
-    /// <summary>A listing omits further tags. Enough for the names of the volumes that are saved together.</summary>
+    /// <summary>A listing omits further tags. The limit fits the names of all volumes backed up together.</summary>
     public const int MaxTags = 128;
 
-    /// <summary>Every snapshot of swarmnet has it.</summary>
+    /// <summary>The tag of every snapshot that swarmnet creates.</summary>
     public const string Tag = "swarmnet";
 
-    /// <summary>The node adds it if the volume has nothing but directories.</summary>
+    /// <summary>The node adds this tag if the volume contains only directories.</summary>
     public const string EmptyTag = "empty";
 
     [Key(0)] public required string Id { get; init; }

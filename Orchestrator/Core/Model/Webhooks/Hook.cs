@@ -105,7 +105,6 @@ public sealed record HookProgress
     [Key(4)] public ImmutableArray<EventCursor> Redeliveries { get; init; } = [];
 }
 
-/// <summary>The status of one event's delivery to a webhook.</summary>
 [MessagePackObject]
 public sealed record HookDelivery
 {

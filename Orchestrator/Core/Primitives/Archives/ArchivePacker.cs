@@ -3,7 +3,6 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-/// <summary>Streams a file or a directory tree as a tar archive.</summary>
 public sealed class ArchivePacker
 {
     private readonly string _path;

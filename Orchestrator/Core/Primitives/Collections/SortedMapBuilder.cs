@@ -21,7 +21,8 @@ public sealed class SortedMapBuilder<T>
 
     public int Count { get; private set; }
 
-    /// <summary>A batch that changes over 1 % of the map copies keys too, so that its pages stay close.</summary>
+    /// <summary>Whether a copied page shares the original's key array. A batch that changes over 1 % of the map copies
+    /// the keys too, for memory locality.</summary>
     private bool SharesKeys => _changes <= Math.Max(PageSize.MaxSlots, Count / 100);
 
     /// <summary>A snapshot of the values in key order.</summary>

@@ -9,7 +9,8 @@ internal sealed class CredentialMonitor(RequestDelegate next, ApiContext api)
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A partitioned manager would miss a revocation. This is long enough to outlast an election.</summary>
+    /// <summary>A request is aborted after this long without a confirmed read, because a partitioned manager would miss
+    /// a revocation. It is long enough to outlast an election.</summary>
     private static readonly TimeSpan MaxUnconfirmed = TimeSpan.FromSeconds(10);
 
     /// <remarks>Leaving and forcing a new cluster stop the manager, and must not be cut off halfway.</remarks>

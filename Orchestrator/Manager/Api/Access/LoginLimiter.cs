@@ -4,7 +4,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Limits failed logins by address. Valid ones never count, so a faulty job locks nobody out.</summary>
+/// <summary>Limits failed logins by address. Valid logins are exempt, so a faulty job locks nobody out.</summary>
 internal sealed class LoginLimiter
 {
     public const int Burst = 20;

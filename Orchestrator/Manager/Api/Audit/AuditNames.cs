@@ -13,8 +13,8 @@ internal static class AuditNames
         kind => kind.Name.Replace(' ', '-'), kind => new[] { kind.Table }, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// The changed objects of the permission's kind, with their changes to permissions. Objects that change only as a
-    /// side effect, such as the services of a rotated secret, are omitted.
+    /// Names the changed objects of the permission's kind, with their added and removed grants and limits. Omits
+    /// objects that change only as a side effect, such as the services of a rotated secret.
     /// </summary>
     /// <returns>null if there are none</returns>
     public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)

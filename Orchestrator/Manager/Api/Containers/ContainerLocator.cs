@@ -15,8 +15,8 @@ internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, stri
         $"/containers/{Uri.EscapeDataString(Id)}{action}{http.Request.QueryString.ToUriComponent()}";
 }
 
-/// <summary>Finds the node of a container or exec: in the cache or cluster state, or else in the engines.</summary>
-/// <remarks>The state has the containers of tasks, and standalone (<c>docker run</c>) containers.</remarks>
+/// <summary>Finds the node of a container or exec instance. Checks the cache and the cluster state, which has the
+/// containers of tasks and standalone (<c>docker run</c>) containers, and then queries the engines.</summary>
 internal static class ContainerLocator
 {
     private const int ShortIdLength = 12;
@@ -48,7 +48,7 @@ internal static class ContainerLocator
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(notFound);
     }
 
-    /// <summary>Remembers, for an outage, whether the node has such a container that the state lacks.</summary>
+    /// <summary>Caches whether the node has an untracked container of this name, for when it is unreachable.</summary>
     public static void RecordName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
@@ -95,8 +95,8 @@ internal static class ContainerLocator
     }
 
     /// <summary>
-    /// An outage must not make an ambiguous name unique. A name that the state lacks was created directly on an engine,
-    /// and may exist on any node. A write to it therefore needs evidence that each down node lacks the name.
+    /// An outage must not make an ambiguous name look unique. A container that is not in the state was created directly
+    /// on an engine, so any node may have one of that name. A write thus requires knowing that no down node has one.
     /// </summary>
     private static void RequireUnambiguousName(EngineView view, EngineResults<JsonNode> results, string name)
     {

@@ -111,8 +111,8 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"version {file.Number} of {kind.Name} {file.Name} was removed");
         if (current is not null)
         {
-            // These services do not follow the secret or config now, or their newer spec would get the older content.
-            // The rollback restores or removes each of them later, except for Helm hooks, which it does not repeat.
+            // Defers updating the stack's services, because their newer specs would get the older content. The rollback
+            // restores or removes each of them later. Helm hooks are not deferred, since a rollback does not run them.
             var deferred = new StackObjects(manager.State, revision.Stack).Services
                 .Where(service => !RollbackTarget.IsHook(service.Spec)).Select(service => service.Spec.Name);
             return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);

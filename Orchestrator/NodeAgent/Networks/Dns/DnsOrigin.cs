@@ -10,7 +10,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
     /// <summary>The task's own stack, name and service; null unless some names resolve differently for it.</summary>
     internal DnsCaller? Caller { get; init; }
 
-    /// <summary>Queries can carry data out of an internal network. An unknown sender may be on one.</summary>
+    /// <summary>Queries could leak data out of an internal network, so an unknown sender counts as internal.</summary>
     internal bool IsInternal => Networks.All(network => network.Internal);
 
     internal static DnsOrigin Of(DnsTable table, IPAddress sender, Func<IPAddress, ClientNamespace?> namespaceOf)
@@ -18,7 +18,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         var client = table.Clients.GetValueOrDefault(sender.ToString());
         var netns = client is null ? null : namespaceOf(sender);
 
-        // A standalone container (IsGuest) joins each network separately: only its netns links its addresses.
+        // A standalone container joins each network separately, so its addresses are found through its namespace.
         var networks = client is { IsGuest: true } && netns is not null
             ? netns.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);

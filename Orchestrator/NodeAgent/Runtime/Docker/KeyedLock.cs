@@ -5,7 +5,6 @@ internal sealed class KeyedLock
 {
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
-    /// <summary>Acquires the key's lock. Dispose the result to release it.</summary>
     public async Task<Handle> EnterAsync(string key, CancellationToken ct)
     {
         var entry = AddReference(key);

@@ -27,7 +27,8 @@ internal static class PathSelection
     {
         var uses = UsesOf(plan);
         var mayMount = (await run.Api.GetIdentityAsync(null, null, null, ct)).Permissions.Contains("use host-mount");
-        // Uploads need local files, which the web UI lacks. Run on a node, a new stack uses bind mounts if permitted.
+        // Uploads need local files, which the web UI lacks. If the CLI runs on a node, a new stack uses bind mounts,
+        // provided that the user may mount host paths.
         var isRemote = run.Address.SocketPath is null;
         var prefersUploads = run.Context.PathExists(plan.Folder)
             && (isRemote || !mayMount || deployed.HasUploadsOrVolumes);
@@ -44,7 +45,7 @@ internal static class PathSelection
                     + $"{use.Service.Spec.Name} may have left data. To start without that data, use a named volume.");
                 bindMounts.Add(use.Name);
             }
-        // Overlapping paths must show the same files, so a bind mount's parent and all paths in it stay bind mounts.
+        // Overlapping paths must show the same files, so a bind mount's parent, and all paths in it, stay bind mounts.
         bindMounts.UnionWith(uses.FindAll(IsBindMount).Select(use => use.Name));
         return uses.FindAll(use => !IsBindMount(use));
 

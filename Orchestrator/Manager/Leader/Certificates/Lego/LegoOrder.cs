@@ -35,7 +35,6 @@ internal sealed class LegoOrder(
         return folder.ReadChain();
     }
 
-    /// <returns>the standard output</returns>
     private async Task<string> RunAsync(LegoFolder folder, string[] arguments, string input, CancellationToken ct)
     {
         var start = HostProgram.StartInfo("setpriv", [context.LegoProgram, .. arguments]);
