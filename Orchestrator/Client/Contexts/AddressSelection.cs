@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Contexts;
 
 /// <summary>Chooses the daemon, credential and namespace: flags, then variables, then the current context.</summary>
-internal sealed class AddressSelection(GlobalOptions options, CliContext context)
+internal sealed class AddressSelection(GlobalOptions options, CliContext cli)
 {
     public const string ContextVariable = "SWARMNET_CONTEXT";
 
@@ -18,7 +18,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     /// <returns>one name or a comma-separated list; <see cref="ContextStore.Default"/> if a host is given</returns>
     public string ContextName()
     {
-        if (context.FixedAddress is not null)
+        if (cli.FixedAddress is not null)
             return (options.Host ?? options.Context) is null
                 ? ContextStore.Default
                 : throw CliException.Usage($"{(options.Host is null ? "--context" : "--host")} is not available here");
@@ -26,7 +26,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
             return options.Context ?? ContextStore.Default;
         return (Variable(ContextVariable), Variable(ApiAddress.Variable)) switch
         {
-            (null, null) => ContextStore.Find(context)?.Current() ?? ContextStore.Default,
+            (null, null) => ContextStore.Find(cli)?.Current() ?? ContextStore.Default,
             (null, _) => ContextStore.Default,
             (var name, null) => name,
             _ => throw CliException.Usage(
@@ -39,9 +39,9 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     public ApiAddress Select()
     {
         var name = ContextName();
-        var saved = name == ContextStore.Default ? null : ContextStore.Of(context).Read(name);
-        var ns = NamespaceOf(name, saved);
-        return (context.FixedAddress ?? Connect(name, saved)) with { Namespace = ns };
+        var context = name == ContextStore.Default ? null : ContextStore.Of(cli).Read(name);
+        var ns = NamespaceOf(name, context);
+        return (cli.FixedAddress ?? Connect(name, context)) with { Namespace = ns };
     }
 
     /// <summary>The address of a Docker engine, with the same TLS and SSH rules as Docker's client.</summary>
@@ -49,7 +49,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     /// <returns>the caller disposes its <see cref="ApiAddress.Transport"/></returns>
     public ApiAddress OfEngine(string text, string? certificates, string flag)
     {
-        if (context.FixedAddress is not null)
+        if (cli.FixedAddress is not null)
             throw CliException.Usage($"{flag} is not available here");
         try
         {
@@ -62,7 +62,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
                 return address with
                 {
                     Transport = ApiConnection.OverStream(
-                        () => context.StartSsh([.. ssh.Login, "docker", .. socket, "system", "dial-stdio"])),
+                        () => cli.StartSsh([.. ssh.Login, "docker", .. socket, "system", "dial-stdio"])),
                 };
             }
             if (address.IsTcp && (Variable("DOCKER_TLS_VERIFY") is not null || ApiAddress.RequiresTls(text)))
@@ -77,7 +77,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         }
 
         string Pem(string name) =>
-            CredentialFile.ReadText(context, Path.Combine(certificates!, $"{name}.pem"), $"the TLS files for {flag}");
+            CredentialFile.ReadText(cli, Path.Combine(certificates!, $"{name}.pem"), $"the TLS files for {flag}");
     }
 
     /// <summary>A comma separates TCP addresses, but may be part of a socket's path.</summary>
@@ -90,31 +90,31 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     public static ApiAddress ForSignIn(string name, ClusterContext saved, TimeProvider clock) =>
         TlsAddress(TargetOf(name, saved.WithoutCredential()) with { HealthPath = SignInClient.Root }, clock);
 
-    private string? NamespaceOf(string name, ClusterContext? saved)
+    private string? NamespaceOf(string name, ClusterContext? context)
     {
         if (options.Namespace is { } flag)
             return GlobalOptions.CheckNamespace(flag, "in --namespace");
         if (Variable(GlobalOptions.NamespaceVariable) is { } variable)
             return GlobalOptions.CheckNamespace(variable, $"in {GlobalOptions.NamespaceVariable}");
-        return saved?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
+        return context?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
     }
 
-    private string SourceOf(string name, ClusterContext? saved, string? hosts)
+    private string SourceOf(string name, ClusterContext? context, string? hosts)
     {
         if (options.Host is not null)
             return "--host";
-        if (saved is not null)
+        if (context is not null)
             return $"context {name}";
         return hosts is not null ? ApiAddress.Variable : $"the default address {ApiAddress.Default}";
     }
 
-    private ApiAddress Connect(string name, ClusterContext? saved)
+    private ApiAddress Connect(string name, ClusterContext? context)
     {
-        var hosts = options.Host ?? (saved is null && options.Context is null ? Variable(ApiAddress.Variable) : null);
-        var settings = saved ?? new ClusterContext { Hosts = [ApiAddress.Default] };
+        var hosts = options.Host ?? (context is null && options.Context is null ? Variable(ApiAddress.Variable) : null);
+        var settings = context ?? new ClusterContext { Hosts = [ApiAddress.Default] };
         if (hosts is not null)
             settings = settings with { Hosts = SplitHosts(hosts) };
-        List<string> sources = [SourceOf(name, saved, hosts)];
+        List<string> sources = [SourceOf(name, context, hosts)];
         settings = WithVariables(settings, name, sources);
         try
         {
@@ -127,10 +127,10 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
                     + "or unset these variables.");
         }
         if (settings.CaCertificate is not null)
-            return TlsAddress(WithCredential(TargetOf(saved is null ? null : name, settings), settings), context.Clock);
+            return TlsAddress(WithCredential(TargetOf(context is null ? null : name, settings), settings), cli.Clock);
         var address = ApiAddress.Parse(settings.Hosts[0]);
         return address.Ssh is { } ssh
-            ? address with { Transport = ApiConnection.OverStream(() => context.StartSsh(ssh.Arguments)) }
+            ? address with { Transport = ApiConnection.OverStream(() => cli.StartSsh(ssh.Arguments)) }
             : address;
     }
 
@@ -140,7 +140,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         if (Variable(CaVariable) is { } path)
         {
             AddSource(CaVariable, settings.CaCertificate is not null, "a CA certificate");
-            settings = settings with { CaCertificate = CredentialFile.ReadText(context, path, CaVariable) };
+            settings = settings with { CaCertificate = CredentialFile.ReadText(cli, path, CaVariable) };
         }
         if (VariableToken() is { } token)
         {
@@ -159,7 +159,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     {
         (var token, null) => token?.Trim(),
         (null, "-") => throw CliException.Usage($"{TokenFileVariable} is read repeatedly, so it cannot be -"),
-        (null, var path) => CredentialFile.Read(context, path, TokenFileVariable,
+        (null, var path) => CredentialFile.Read(cli, path, TokenFileVariable,
             bytes => ClusterContext.CheckToken(TextFile.Decode(bytes).Trim())),
         _ => throw CliException.Usage($"both {TokenVariable} and {TokenFileVariable} are set", null, "Unset one."),
     };
@@ -169,7 +169,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     {
         var name = target.Context;
         var import = $"Import a new credential from an administrator: swarmnet context import --force {name} FILE";
-        if (settings.CertificateExpiry() is { } expiry && expiry <= context.Clock.GetUtcNow())
+        if (settings.CertificateExpiry() is { } expiry && expiry <= cli.Clock.GetUtcNow())
             throw new CliException(
                 ExitCode.Unreachable, $"the client certificate of context {name} expired at {expiry:u}", null, import);
         if (name is null || (Variable(TokenVariable) ?? Variable(TokenFileVariable)) is not null)
@@ -182,7 +182,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
             return target with
             {
                 Token = RenewsLogin
-                    ? new LoginRenewal(context, name, settings).TokenAsync
+                    ? new LoginRenewal(cli, name, settings).TokenAsync
                     : _ => Task.FromResult(settings.Login?.Token),
                 CredentialHint = LoginRenewal.HintFor(name),
             };
@@ -199,5 +199,5 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     private static ApiAddress TlsAddress(TlsTarget target, TimeProvider clock) =>
         new ApiAddress(null, TlsTarget.ServerName) { Transport = ApiConnection.OverTls(target, clock) };
 
-    private string? Variable(string name) => context.Variable(name) is { Length: > 0 } text ? text : null;
+    private string? Variable(string name) => cli.Variable(name) is { Length: > 0 } text ? text : null;
 }

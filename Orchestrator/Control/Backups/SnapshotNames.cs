@@ -2,8 +2,9 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// The host names, tags and file names of restic snapshots. Users rely on them with plain restic: never change one.
-/// A lineage identifies a volume's data: a move keeps it, and a reset to an empty volume starts a new one. A
-/// consistency group is the snapshots taken during one stop of the tasks; a volume's partners are its other members.
+/// A copy is a volume's data on one node. A lineage identifies the data: a move keeps it, and a reset to an empty
+/// volume starts a new one. A consistency group is the snapshots taken during one stop of the tasks. Each of them has
+/// the group's <c>set=</c> tag, and a <c>with=</c> tag for each partner (each other volume of the group).
 /// </summary>
 public static class SnapshotNames
 {
@@ -74,7 +75,7 @@ public static class SnapshotNames
 
     public static bool IsEmpty(ResticSnapshot snapshot) => snapshot.Tags.Contains(ResticSnapshot.EmptyTag);
 
-    /// <summary>The user confirmed that this data supersedes that of the volume's earlier snapshots.</summary>
+    /// <summary>The user confirmed with <c>--accept</c> that this data supersedes the earlier snapshots.</summary>
     public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
 
     public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();

@@ -4,7 +4,8 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Records the node on which each slot (replica number) last ran, for data that no volume object tracks, such as bind
-/// mounts. Each service has one <see cref="PlacementRecord"/>, which outlives the service. Pure.
+/// mounts. Each service has one <see cref="PlacementRecord"/> (a row of the store table), which outlives the service.
+/// The record also has the service's pin: the node with its relative bind mounts (<see cref="HostPathPins"/>). Pure.
 /// </summary>
 public static class PlacementRecords
 {
@@ -21,39 +22,39 @@ public static class PlacementRecords
     public static IEnumerable<Change> AfterStatuses(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
-        SortedDictionary<string, PlacementRecord>? records = null;
+        SortedDictionary<string, PlacementRecord>? changed = null;
         foreach (var task in tasks)
         {
-            // The record also pins the service to the node that has its relative bind mounts.
             if (!state.Placements.IsEmpty && HostPathPins.StoredFor(state, state.SpecOf(task)) is not null)
-                HostPathPins.UpdateFrom(state, task, records ??= new(StringComparer.Ordinal));
-            if (!MayHaveLeftData(state, task))
-                continue;
-            var spec = state.SpecOf(task);
-            records ??= new(StringComparer.Ordinal);
-            var name = HostPathPins.KeyOf(spec);
-            records[name] = WithNodeOf(task, records.GetValueOrDefault(name) ?? RowOf(state, spec, now));
+                HostPathPins.UpdateFrom(state, task, changed ??= new(StringComparer.Ordinal));
+            if (MayHaveLeftData(state, task))
+                RecordNodeOfSlot(state, task, changed ??= new(StringComparer.Ordinal), now);
         }
-        return records is null ? [] : Changes(state, records.Values, now);
+        return changed is null ? [] : Changes(state, changed.Values, now);
     }
 
+    /// <summary>The service's stored record, or a new empty record.</summary>
     public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
         state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
-    /// <summary>The tasks of a global service (with a PinnedNode) have no slot, and need no record.</summary>
+    /// <summary>A task of a global service or job has no slot, but a PinnedNode (unrelated to the pin).</summary>
     private static bool MayHaveLeftData(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: null, Slot: >= 1 and <= MaxSlots } && VolumeMounts.HasRun(task)
         && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData);
 
     /// <summary>Records the task's node. A late report from a replaced task does not overwrite the slot.</summary>
-    private static PlacementRecord WithNodeOf(ServiceTask task, PlacementRecord record)
+    private static void RecordNodeOfSlot(
+        StateSnapshot state, ServiceTask task, SortedDictionary<string, PlacementRecord> changed, DateTimeOffset now)
     {
-        if (record.NodeOf(task.Slot) is not null
-            && task is not { Desired: <= TaskState.Complete, Status.State: TaskState.Running or TaskState.Complete })
-            return record;
+        var spec = state.SpecOf(task);
+        var record = changed.GetValueOrDefault(HostPathPins.KeyOf(spec)) ?? RowOf(state, spec, now);
         var nodes = record.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - record.Nodes.Length)));
-        return record with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
+        var isWanted = task.Desired <= TaskState.Complete; // neither Shutdown nor Remove
+        var isRunningOrComplete = task.Status.State is TaskState.Running or TaskState.Complete;
+        if (record.NodeOf(task.Slot) is null || (isWanted && isRunningOrComplete))
+            record = record with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
+        changed[HostPathPins.KeyOf(spec)] = record;
     }
 
     /// <summary>Writes the changed records. Above the limit, deletes the oldest records of removed services.</summary>

@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Suspends the tasks that mount a volume while a backup, restore or move has locked it
-/// (<see cref="VolumeHold"/>). Their containers stop, but the tasks are not replaced. A suspension is a lease, so the
-/// node can resume the tasks without a manager. A copy is the volume's data on one node. Pure.</summary>
+/// <summary>Suspends the tasks that mount a volume during a backup, restore or move. Their containers stop, but the
+/// tasks are not replaced. A suspension is a lease, so the node can resume the tasks without a manager. A copy is a
+/// <see cref="Volume"/>: a volume's data on one node. A hold is the operation's lock on a copy. Pure.</summary>
 public static class Suspensions
 {
     public const string ResumedError =
@@ -17,6 +17,7 @@ public static class Suspensions
 
     /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is older than
     /// version 0.4, are evicted instead.</summary>
+    /// <param name="permit">the authorization to stop the tasks; it enforces their disruption budgets</param>
     public static ImmutableArray<Change> StopMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
     {
@@ -35,7 +36,7 @@ public static class Suspensions
 
     /// <summary>
     /// Evicts the suspended tasks before the cutover to another copy of the volume. Once they have ended, none can
-    /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> can no longer change.
+    /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> (a task resumed during the hold) is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictMountingTasks(
@@ -61,6 +62,7 @@ public static class Suspensions
         task is { Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
         && !task.Status.State.IsTerminal();
 
+    /// <summary>Whether the feature flags (abilities) that the node's agent reports include suspensions.</summary>
     public static bool AreSupportedBy(Node? node) =>
         node is not null && node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
 
@@ -71,10 +73,11 @@ public static class Suspensions
             .Where(copy => copy.IsActive && task.Suspension!.Volumes.Contains(copy.EngineName)),
     ];
 
-    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) => // excludes jobs
+    /// <summary>Excludes the tasks of jobs: Run is a job's run number, and 0 for all other tasks.</summary>
+    private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) =>
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
-    /// <summary>The task, and those that share its network or volumes and would lose them when it stops.</summary>
+    /// <summary>The task and its sharers: tasks that use its network or volumes, and lose them if it stops.</summary>
     private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>
         state.SharersOf(task.Id).Values.Where(dependent => CanSuspend(state, dependent))
             .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);

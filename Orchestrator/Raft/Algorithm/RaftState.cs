@@ -117,7 +117,7 @@ internal sealed class RaftState
 
     public void CommitTo(ulong index)
     {
-        Invariant.Require(index <= Log.Last.Index, "only what is there is committed");
+        Invariant.Require(index <= Log.Last.Index, "the commit index never exceeds the last log index");
         if (index <= Commit)
             return;
         Commit = index;
@@ -139,7 +139,7 @@ internal sealed class RaftState
 
     public void SetApplied(ulong index)
     {
-        Invariant.Require(index <= _delivered, "only what was handed out is applied");
+        Invariant.Require(index <= _delivered, "only entries delivered to the state machine are applied");
         Applied = Math.Max(Applied, index);
     }
 
@@ -156,7 +156,7 @@ internal sealed class RaftState
     {
         if (position.Index < Snapshot.Index || (position.Index == Snapshot.Index && !IsSnapshotLost))
             return;
-        Invariant.Require(position.Index <= Applied, "a snapshot stands for what is applied");
+        Invariant.Require(position.Index <= Applied, "a snapshot's index never exceeds the last applied index");
         (Snapshot, IsSnapshotLost) = (position, false);
         var from = Math.Min(keepFrom, position.Index + 1);
         Log.DropBelow(Leading?.KeepFrom(from) ?? from);

@@ -2,12 +2,13 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>API calls for bound paths: sources of bind mounts that pin their tasks to the node with the data.</summary>
+/// <summary>API calls for host paths that are pinned to the node with their data. The API calls them "bound".</summary>
 internal static class PathClient
 {
     private const string Collection = "/swarmnet/v1/paths";
 
-    /// <summary>Whether a manager lacks a route or feature. In a namespace, an unknown route has no status.</summary>
+    /// <summary>Whether a manager lacks a route or feature. If a namespace is selected, the client replaces the 404 of
+    /// an unknown route with <see cref="ApiErrors.NoNamespaces"/>, which has no HTTP status.</summary>
     public static bool IsUnsupported(CliException error) => LegacyErrors.IsUnknownRoute(error)
         || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
 
@@ -47,13 +48,13 @@ internal static class PathClient
     {
         try
         {
-            var bound = await api.GetAsync(
+            var pinned = await api.GetAsync(
                 ApiQuery.Path("swarmnet/v1/nodes", node, "/paths"), () => PathJson.Wire.BoundPathsDto, ct);
-            return bound.Warnings;
+            return pinned.Warnings;
         }
         catch (CliException)
         {
-            return []; // versions before 0.4 bind no paths, and the node command reports all other errors
+            return []; // versions before 0.4 pin no paths, and the node command reports all other errors
         }
     }
 }

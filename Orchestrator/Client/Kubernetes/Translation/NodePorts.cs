@@ -47,9 +47,9 @@ internal sealed class NodePorts
         var labelEntries = new List<string>();
         foreach (var port in service.Ports)
             PublishPort(service, port, type, labelEntries);
-        var name = service.Name.Spec;
-        if (labelEntries.Count > 0)
-            name.Labels = name.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
+        var serviceSpec = service.Name.Spec;
+        if (labelEntries.Count > 0) // the label maps each published port to the Service's own port
+            serviceSpec.Labels = serviceSpec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
                 .SetItem(RolloutLabels.Published, string.Join(',', labelEntries));
     }
 
@@ -67,7 +67,7 @@ internal sealed class NodePorts
             labelEntries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
         if (!isPublished && !backend.Ports.Contains(Config(0)))
             backend.Ports.Add(Config(0));
-        if (service.Name.Spec.BySource) // session affinity by client IP
+        if (service.Name.Spec.BySource) // sessionAffinity: ClientIP, which routes each client IP to one task
             backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
 
         bool TryPublish(uint number, Action<string> report, string consequence)
@@ -85,7 +85,7 @@ internal sealed class NodePorts
         PortConfigDto Config(uint published) => new()
         {
             Protocol = port.Protocol, TargetPort = target, PublishedPort = published,
-            PublishMode = "ingress", Name = service.SlotPortName,
+            PublishMode = "ingress", Name = service.SlotPortName, // routes to one StatefulSet pod, or is null
         };
     }
 }
