@@ -43,6 +43,26 @@ public sealed class DeploymentOutcomeTests
         Assert.That(Outcomes, Is.EqualTo("Succeeded"));
     }
 
+    [TestCase(5, 1), TestCase(25, 3)]
+    public async Task A_burst_of_changes_is_recorded_at_its_end_and_every_ten_seconds(int seconds, int expected)
+    {
+        var (controller, before, records) = (new DeploymentController(), Plane.State, 0);
+        for (var step = 0; step < (seconds + 2) * 4; step++)
+        {
+            if (step < seconds * 4)
+                await _commands.SucceedAsync($"service create -d --no-resolve-image --name shop_{step} -l {StackLabels.Namespace}=shop web");
+            _ = controller.KeysOf(new(Plane.State, StateDifference.Between(before, Plane.State)), before).ToList();
+            before = Plane.State;
+            foreach (var part in controller.Decide(new ReconcileContext(before, Plane.Now, Plane.Ids), "/shop").Parts)
+            {
+                Plane.Apply([.. part.Changes]);
+                records++;
+            }
+            Plane.Advance(TimeSpan.FromMilliseconds(250));
+        }
+        Assert.That((records, new StackRevisions(State, "shop").HasExternalChanges), Is.EqualTo((expected, false)));
+    }
+
     [Test]
     public async Task A_superseded_deployment_prunes_nothing()
     {

@@ -124,7 +124,8 @@ public static class RouteTakeovers
     public static Decision Decide(ReconcileContext context, string stack)
     {
         DateTimeOffset? wakeAt = null;
-        foreach (var service in new StackObjects(context.State, stack).Services)
+        var involved = RouteClaims.ServicesWithPrefix(context.State, RouteClaims.OnTakeovers);
+        foreach (var service in involved.Where(new StackObjects(context.State, stack).Owns))
         {
             if (service.FormerRoutes is not null && ClearOrRestoreFormer(context, service) is { IsEmpty: false } end)
                 return new(end, null);

@@ -9,10 +9,14 @@ namespace Orchestrator.Control.Stacks;
 public sealed class DeploymentController : IController
 {
     /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
-    internal static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>A stack that keeps changing is recorded this often. Each record holds all of its specs.</summary>
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>When to record each stack's pending changes; null until <see cref="Decide"/> sets the time.</summary>
     private readonly Dictionary<string, DateTimeOffset?> _recordDueAt = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DateTimeOffset> _deadlines = new(StringComparer.Ordinal);
 
     public string Name => "deployments";
 
@@ -39,9 +43,13 @@ public sealed class DeploymentController : IController
         var stack = parts[1];
         context = context with { State = context.State.In(parts[0]) };
         if (_recordDueAt.TryGetValue(key, out var recordAt) && recordAt is null)
-            _recordDueAt[key] = recordAt = context.Now + DebounceDelay;
+        {
+            _deadlines.TryAdd(key, context.Now + MaxDelay);
+            _recordDueAt[key] = recordAt = new[] { context.Now + DebounceDelay, _deadlines[key] }.Min();
+        }
         if (recordAt <= context.Now)
         {
+            _deadlines.Remove(key);
             if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)
                 return new([new Transaction { Changes = record }], context.Now); // decide again after the commit
             _recordDueAt.Remove(key);
@@ -88,7 +96,7 @@ public sealed class DeploymentController : IController
             return keys;
         if (old?.Revision != service?.Revision)
         {
-            keys.ForEach(key => _recordDueAt.TryAdd(key, null));
+            keys.ForEach(key => _recordDueAt[key] = null);
             return keys;
         }
         var isActive = !service!.PendingRoutes.IsEmpty || !old!.PendingRoutes.IsEmpty

@@ -225,9 +225,12 @@ public static class DeploymentLifecycle
     }
 
     /// <summary>Every service that the last deployment waits for still has the same version.</summary>
-    private static bool HasSameVersions(StackRevision current, StackRevision last) => last.Services
-        .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => current.Services.Any(
-            now => now.Spec.Name == old.Spec.Name && TemplateIdentity.AreSameVersion(old.Spec, now.Spec)));
+    private static bool HasSameVersions(StackRevision current, StackRevision last)
+    {
+        var specs = current.Services.ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
+        return last.Services.IntersectBy(last.Deployment!.Services, old => old.Spec.Name).All(old =>
+            specs.TryGetValue(old.Spec.Name, out var spec) && TemplateIdentity.AreSameVersion(old.Spec, spec));
+    }
 
     /// <summary>The author of the latest service change since the last revision; empty if unknown.</summary>
     private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision current)

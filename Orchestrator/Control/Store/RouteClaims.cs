@@ -11,11 +11,16 @@ public static class RouteClaims
     /// <summary>Services that keep serving a route removed from their spec until its new service is ready.</summary>
     public const string OnFormerRoutes = "route-former/";
 
+    /// <summary>Services that take over a route, or hand one over.</summary>
+    public const string OnTakeovers = "route-takeover/";
+
     /// <summary>Services whose earlier revisions may still get requests, so the old access rules still apply.</summary>
     public const string OnEarlierRules = "route-earlier/";
 
     public static IEnumerable<string> Of(Service service)
     {
+        if (service.FormerRoutes is not null || !service.PendingRoutes.IsEmpty)
+            yield return OnTakeovers + service.Key;
         if (service.FormerRoutes is not null)
             yield return OnFormerRoutes + service.Key;
         if (service.FormerRoutes is not null || (service.UpdateStatus is { IsInProgress: true } or { IsPaused: true }
