@@ -86,7 +86,7 @@ public static class UnfitTasks
     private static IEnumerable<UnfitTask> OverCapacity(List<Occupant> staying, Node node, double overcommit)
     {
         var usage = staying.Aggregate(
-            NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Task, +1));
+            NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Holder, +1));
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<Occupant>();
         while (ExceededResource(usage, capacity, node) is { } amountOf
@@ -99,14 +99,14 @@ public static class UnfitTasks
         // An earlier victim can stay if a later, larger one frees enough.
         for (var at = victims.Count - 2; at >= 0; at--)
         {
-            var restored = usage.WithTask(victims[at].Spec, victims[at].Task, +1);
+            var restored = usage.WithTask(victims[at].Spec, victims[at].Holder, +1);
             if (ExceededResource(restored, capacity, node) is not null)
                 continue;
             usage = restored;
             victims.RemoveAt(at);
         }
         return victims.Select(occupant => new UnfitTask(
-            occupant.Task, StopCause.Capacity,
+            occupant.Holder, StopCause.Capacity,
             $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 

@@ -123,7 +123,7 @@ internal sealed class NodeHolds
     }
 
     private IEnumerable<Occupant> JobsOn(Candidate node) =>
-        _schedulingRun.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Task.Run != 0);
+        _schedulingRun.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
 
     /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>
     private static double Shortage(SchedulingRequest request, Candidate node)

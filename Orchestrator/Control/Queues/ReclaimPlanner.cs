@@ -82,18 +82,18 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     /// task's network or volumes</returns>
     private Occupant[]? VictimSetOf(Occupant target, ImmutableArray<Occupant> occupants)
     {
-        if (target.IsStopping || target.Task.Eviction is not null || target.Task.Grant is { Shared.IsEmpty: false })
+        if (target.IsStopping || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
             return null;
-        var sharers = SharedTasks.AllSharersOf(target.Task, state);
+        var sharers = SharedTasks.AllSharersOf(target.Holder, state);
         Occupant[] victims = sharers.Count == 0
             ? [target]
-            : [target, .. occupants.Where(peer => !peer.IsStopping && sharers.Any(task => task.Id == peer.Task.Id))];
+            : [target, .. occupants.Where(peer => !peer.IsStopping && sharers.Any(task => task.Id == peer.Holder.Id))];
         return victims.Any(IsPinnedToNode) ? null : victims;
     }
 
     /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
     private bool IsPinnedToNode(Occupant occupant) =>
-        occupant.Task.PinnedNode is not null || LocalData.Has(state, occupant.Task);
+        occupant.Holder.PinnedNode is not null || LocalData.Has(state, occupant.Holder);
 
     private static bool FreesLackingResource(Occupant[] victims, Claimant claimant, NodeUsage usage, Candidate node)
     {
@@ -125,7 +125,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
 
     /// <summary>Removes duplicates: a task that uses the network or volumes of two others is in two sets.</summary>
     private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> victimSets) =>
-        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Task.Id);
+        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Holder.Id);
 
     private QueueShare QueueOf(Occupant occupant) => shares.Of(occupant.Spec.Namespace);
 }

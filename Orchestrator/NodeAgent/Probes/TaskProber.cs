@@ -206,9 +206,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             ? IPAddress.Parse(joined.Address)
             : IPAddress.Loopback;
 
-    private sealed record LastReport(string Reason, DateTimeOffset At, TimeSpan Delay)
+    private sealed record LastReport(string Text, DateTimeOffset At, TimeSpan Delay)
     {
-        public bool IsOutdated(string reason, DateTimeOffset now) => reason != Reason && now >= At + Delay;
+        public bool IsOutdated(string text, DateTimeOffset now) => text != Text && now >= At + Delay;
     }
 
     private sealed record ContainerRun(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Probe)

@@ -19,7 +19,7 @@ internal sealed class NodeOccupants(StateSnapshot state)
     /// <summary>Marks occupants as evicted, so their resources count as free soon.</summary>
     public void MarkLeaving(Node node, ImmutableArray<Occupant> leaving, Func<ServiceTask, ServiceTask> evict) =>
         _byNode[node.Key] = [.. Of(node).Select(occupant => leaving.Contains(occupant)
-            ? occupant with { Task = evict(occupant.Task) }
+            ? occupant with { Holder = evict(occupant.Holder) }
             : occupant)];
 
     private ImmutableArray<Occupant> Read(Node node)

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>A task that holds resources on a node, and so is a possible victim of preemption.</summary>
 /// <param name="Level">the highest priority of the task and of the tasks that share its network or volumes</param>
-internal sealed record Occupant(ServiceTask Task, ServiceSpec Spec, int Level)
+internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
 {
     /// <summary>How long the scheduler waits for a stopping task beyond its grace period.</summary>
     private static readonly TimeSpan StopMargin = TimeSpan.FromMinutes(1);
@@ -25,7 +25,7 @@ internal sealed record Occupant(ServiceTask Task, ServiceSpec Spec, int Level)
     }
 
     /// <summary>Already stopping: its resources are freed without preemption.</summary>
-    public bool IsStopping => ReservationTable.IsLeaving(Task);
+    public bool IsStopping => ReservationTable.IsLeaving(Holder);
 
     /// <summary>The task is stopping and not overdue. An overdue task may be hung.</summary>
     public bool StopsSoon(StateSnapshot state, DateTimeOffset now) => IsStopping && Overdue(state, now) < TimeSpan.Zero;
@@ -33,18 +33,18 @@ internal sealed record Occupant(ServiceTask Task, ServiceSpec Spec, int Level)
     /// <summary>How long a stopping task is overdue; negative while the scheduler still waits for it.</summary>
     public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
     {
-        var grace = state.StopGraceOf(Task.ServiceId) ?? Defaults.StopGracePeriod;
-        return now - Task.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
+        var grace = state.StopGraceOf(Holder.ServiceId) ?? Defaults.StopGracePeriod;
+        return now - Holder.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
     }
 
-    public NodeUsage SubtractFrom(NodeUsage usage) => usage.WithTask(Spec, Task, -1);
+    public NodeUsage SubtractFrom(NodeUsage usage) => usage.WithTask(Spec, Holder, -1);
 
     /// <summary>The eviction order: lowest priority first, then youngest.</summary>
     public static int Compare(Occupant first, Occupant other)
     {
         if (first.Level != other.Level)
             return first.Level.CompareTo(other.Level);
-        var order = other.Task.Meta.CreatedAt.CompareTo(first.Task.Meta.CreatedAt);
-        return order != 0 ? order : string.CompareOrdinal(first.Task.Key, other.Task.Key);
+        var order = other.Holder.Meta.CreatedAt.CompareTo(first.Holder.Meta.CreatedAt);
+        return order != 0 ? order : string.CompareOrdinal(first.Holder.Key, other.Holder.Key);
     }
 }

@@ -88,7 +88,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
-        _occupants.Of(candidate.Node).Any(occupant => occupant.Task.Eviction?.Preemptor == task.Id);
+        _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless the group's next task fits once the node's stopping tasks have ended</returns>
     public EvictionPlan? PlanWithoutVictims(GroupNodes group, Candidate candidate)
@@ -102,7 +102,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         UsageWithoutStopping(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
-            || leaving.Task.Eviction?.Preemptor is not null);
+            || leaving.Holder.Eviction?.Preemptor is not null);
 
     private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) =>
         _occupants.Of(candidate.Node).Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
@@ -136,13 +136,13 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (occupant.IsStopping || occupant.Level >= preemptor.Priority.Level
             || occupant.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(occupant.Task.ServiceId)
-            && DisruptionCheck.ReasonToWait([occupant.Task], StopCause.Preemption) is null
-            && !_protected.Contains((candidate, occupant.Task.ServiceId));
+        return !preemptor.Needed.Contains(occupant.Holder.ServiceId)
+            && DisruptionCheck.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
+            && !_protected.Contains((candidate, occupant.Holder.ServiceId));
     }
 
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
-        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
+        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
 
     /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
     public static bool FitsWith(NodeUsage usage, GroupNodes group, Candidate candidate)
@@ -161,7 +161,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Task)];
+            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Holder)];
             if (StopPermit.Request(DisruptionCheck, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
             _preempted.Add(
@@ -222,7 +222,7 @@ internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant
     private int TopPriority => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.Level);
 
     private DateTimeOffset Oldest =>
-        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Task.Meta.CreatedAt);
+        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Holder.Meta.CreatedAt);
 
     public int CompareTo(EvictionPlan? other)
     {

@@ -49,8 +49,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
         // A client looks up a predefined network in swarm scope before it attaches a service to it.
-        var isSwarmLookup = context.Manager is not null && scope == PredefinedNetworks.SwarmScope;
-        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && !isSwarmLookup)
+        var isLocalLookup = context.Manager is null || scope != PredefinedNetworks.SwarmScope;
+        if (PassthroughEngine(http) is { } host && !IsInCluster(http, name) && isLocalLookup)
         {
             await HostNetworks.InspectAsync(http, context, host);
             return;
