@@ -23,7 +23,7 @@ internal static class Reaper
             plan.Delete(task);
         // Most services have no history, and this runs on every task status update.
         if (historyLimit >= 0 && plan.Tasks.Any(IsHistory))
-            foreach (var slot in plan.Tasks.GroupBy(task => task.SlotKey))
+            foreach (var slot in plan.Tasks.GroupBy(task => task.SlotKey).Where(slot => slot.Count() > historyLimit))
                 TrimHistory(plan, slot, historyLimit);
     }
 

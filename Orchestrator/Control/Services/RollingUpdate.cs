@@ -86,12 +86,15 @@ internal static class RollingUpdate
     /// <summary>Starts prepared tasks once their delay has passed and no other task blocks their slot.</summary>
     public static void StartPrepared(TaskPlan plan, UpdateProgress progress)
     {
-        var occupied = plan.Tasks.Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
+        var prepared = plan.Active.Where(task => task.Desired == TaskState.Ready).ToList();
+        var theirSlots = prepared.Select(task => task.SlotKey).ToHashSet();
+        var occupied = plan.Tasks.Where(task => theirSlots.Contains(task.SlotKey))
+            .Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
         WriterGate? writers = null;
         var handovers = new LocalHandovers(plan);
         var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
-        foreach (var task in plan.Active.Where(task => task.Desired == TaskState.Ready))
+        foreach (var task in prepared)
         {
             // A node can start a task by itself once its predecessor on that node has stopped.
             if (LocalHandovers.HasStarted(task))

@@ -18,6 +18,8 @@ internal static class Scaling
         if (IsAtScale(plan.Active, replicas))
             return;
         StopDuplicates(plan, progress);
+        if (SlotCount(plan.Active) == replicas) // as during an update, when some slots have two tasks
+            return;
         var slots = plan.Active.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
@@ -25,7 +27,7 @@ internal static class Scaling
             ShrinkInOrder(plan, slots, replicas);
         else if (NeedsContiguousSlots(plan, service))
             Shrink(plan, [.. slots.Keys.Order().Skip(replicas)]);
-        else if (replicas > 0 && slots.Count > replicas && CanaryScaling.Applies(service)) // keeps both revisions
+        else if (replicas > 0 && CanaryScaling.Applies(service)) // keeps both revisions
             Shrink(plan, CanaryScaling.SlotsToRemove(service, TasksToRemove(slots, slots.Count), replicas));
         else
             Shrink(plan, TasksToRemove(slots, slots.Count - replicas).Select(victim => victim.Slot).ToHashSet());
@@ -52,7 +54,9 @@ internal static class Scaling
 
     /// <summary>The common case: exactly one task per replica, each in its own slot.</summary>
     private static bool IsAtScale(ImmutableArray<ServiceTask> wanted, int replicas) =>
-        wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
+        wanted.Length == replicas && SlotCount(wanted) == replicas;
+
+    private static int SlotCount(ImmutableArray<ServiceTask> tasks) => tasks.DistinctBy(task => task.Slot).Count();
 
     /// <summary>Keeps at most two tasks per slot: one that is being replaced, and one other. Otherwise an update that
     /// supersedes an unfinished update could leave three.</summary>

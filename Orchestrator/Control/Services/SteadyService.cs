@@ -1,6 +1,8 @@
 using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Services;
 
@@ -24,6 +26,7 @@ internal static class SteadyService
             return false;
         var (tasksPerSlot, isFilled, filledSlots) = (new int[replicas], new bool[replicas], 0UL);
         var maxKept = historyLimit < 0 ? int.MaxValue : Math.Max(historyLimit, 1);
+        var constraints = ParsedConstraints.Of(state.Revision(service.Id, service.TemplateRevision)!.Spec).Hard;
         foreach (var task in tasks.Values)
         {
             var slot = task.Slot - 1;
@@ -31,7 +34,7 @@ internal static class SteadyService
                 return false;
             if (task.Desired == TaskState.Shutdown && task.Status.State.IsTerminal())
                 continue;
-            if (isFilled[slot] || !NeedsNoChange(state, service, task))
+            if (isFilled[slot] || !RunsTemplate(service, task) || !FitsItsNode(state, task, constraints))
                 return false;
             isFilled[slot] = true;
             filledSlots++;
@@ -39,11 +42,19 @@ internal static class SteadyService
         return filledSlots == replicas;
     }
 
-    private static bool NeedsNoChange(StateSnapshot state, Service service, ServiceTask task) =>
+    private static bool RunsTemplate(Service service, ServiceTask task) =>
         task is { Desired: TaskState.Running, Eviction: null, PinnedNode: null, Run: 0 }
-        && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal()
-        && (task.NodeId is not { } id
-            || state.Node(id) is { IsDown: false, Spec.Availability: not Availability.Drain })
-        && (service.Spec.Template.Placement is not { Constraints.IsEmpty: false }
-            || UnfitTasks.UnmetConstraint(state, task) is null);
+        && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal();
+
+    private static bool FitsItsNode(StateSnapshot state, ServiceTask task, ImmutableArray<Constraint?> constraints)
+    {
+        if (task.NodeId is not { } id)
+            return true;
+        if (state.Node(id) is not { IsDown: false, Spec.Availability: not Availability.Drain } node)
+            return false;
+        foreach (var constraint in constraints)
+            if (constraint?.Matches(node) == false)
+                return false;
+        return true;
+    }
 }
