@@ -1,4 +1,3 @@
-using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Stacks;
 using Orchestrator.Control.Store;

@@ -124,7 +124,8 @@ internal static class ImageCommands
     {
         using var api = PushedImageClient.OpenLongRunning(run);
         var results = await api.UntagImageAsync(ImageSource.TagOf(image), ct);
-        if (results.Count(node => NodeResults.WriteProblem(run, node)) > 0)
+        var problems = results.Count(node => NodeResults.WriteProblem(run, node));
+        if (problems > 0)
             throw new CliException(
                 ExitCode.Failed, $"some nodes still have the tag {image}", null,
                 "Repeat the command when they are available, or remove them with swarmnet node rm.");
