@@ -119,7 +119,7 @@ internal sealed class BackupPlannerTests
         Schedule();
         Advance();
         Assert.That(Runs, Is.Empty);
-        Assert.That(State.Volumes.Values.Single().Hold, Is.Null);
+        Assert.That(State.Volumes.Values.Single().Lock, Is.Null);
     }
 
     [Test]
@@ -171,8 +171,8 @@ internal sealed class BackupPlannerTests
     public void A_switch_to_a_filled_copy_keeps_the_lineage()
     {
         var (draft, old) = (new VolumeDraft(State, Now), State.Volumes.Values.Single());
-        var target = VolumeSwitch.Begin(draft, "data", State.Node(new("b"))!, new() { Table = Table.VolumeMoves, Operation = "move", Reason = "" });
-        Assert.That(VolumeSwitch.Complete(draft, target, [old]).Lineage, Is.EqualTo(old.Id));
+        var target = VolumeCutover.Begin(draft, "data", State.Node(new("b"))!, new() { Table = Table.VolumeMoves, Operation = "move", Reason = "" });
+        Assert.That(VolumeCutover.Complete(draft, target, [old]).DataId, Is.EqualTo(old.Id));
     }
 
     [Test]
@@ -252,7 +252,7 @@ internal sealed class BackupPlannerTests
             foreach (var run in Runs.Where(run => !run.IsFinished))
                 Finish(run.Id);
         Assert.That(Runs.Where(run => !run.IsFinished), Is.Empty);
-        Assert.That(State.Volumes.Values.Select(copy => copy.Hold), Is.All.Null);
+        Assert.That(State.Volumes.Values.Select(copy => copy.Lock), Is.All.Null);
         Assert.That(_cluster.NodesOf(_db), Is.EqualTo(State.Volumes.Values.Single(copy => copy.IsActive).NodeId.Value));
     }
 
@@ -261,7 +261,7 @@ internal sealed class BackupPlannerTests
         var copy = State.Volumes.Values.Single(one => one.IsActive);
         Assert.That(copy.IsIncomplete, Is.False);
         if (Runs.Any(run => run.Phase == BackupPhase.Saving))
-            Assert.That(VolumeHolds.UsersOf(State, copy), Is.Empty);
+            Assert.That(VolumeLocks.UsersOf(State, copy), Is.Empty);
         Assert.That(_cluster.Plane.Wanted(_db).Select(task => task.NodeId), Is.All.Null.Or.EqualTo(copy.NodeId));
     }
 

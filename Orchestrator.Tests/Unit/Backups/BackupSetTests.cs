@@ -26,7 +26,7 @@ internal sealed class BackupSetTests
         _rig.Fails = request =>
         {
             if (request.Operation == ResticOperation.BackUpStopped)
-                stopped.Add(_rig.Active.Count(copy => copy.Hold is { StopsTasks: true }));
+                stopped.Add(_rig.Active.Count(copy => copy.Lock is { StopsTasks: true }));
             return false;
         };
         if (areBothDue)
@@ -92,7 +92,7 @@ internal sealed class BackupSetTests
         _rig.Fails = request => request.Operation == failing && request.Host == "default/wal";
         var restore = _rig.Restore("data", run => run with { ForbiddenVolumes = failing is null ? ["wal"] : [] });
         Assert.That((restore.Phase, _rig.Data), Is.EqualTo((BackupPhase.Failed, "2 2")));
-        Assert.That(_rig.State.Volumes.Values.Select(copy => copy.Hold), Is.All.Null);
+        Assert.That(_rig.State.Volumes.Values.Select(copy => copy.Lock), Is.All.Null);
     }
 
     [Test]
@@ -152,8 +152,8 @@ internal sealed class BackupSetTests
     {
         _rig.Observe = () =>
         {
-            if (_rig.Snapshots.Count == 1 && _rig.Active[0] is { Hold: { } hold } copy)
-                _rig.Cluster.Plane.Apply(Change.Update(copy with { Hold = hold with { IsBroken = true } }));
+            if (_rig.Snapshots.Count == 1 && _rig.Active[0] is { Lock: { } hold } copy)
+                _rig.Cluster.Plane.Apply(Change.Update(copy with { Lock = hold with { IsBroken = true } }));
         };
         Assert.That(Save("1").Error, Does.Contain("tasks again"));
     }

@@ -167,7 +167,7 @@ internal sealed class DumpRestoreTests
         Is.EquivalentTo(
         [
             StopCause.Unknown, StopCause.Exited, StopCause.HostEvent, StopCause.NodeLost, StopCause.ForcedDrain, StopCause.RunEnded,
-            StopCause.OwnerStopped, StopCause.VolumeSwitch, StopCause.OutdatedCopy,
+            StopCause.OwnerStopped, StopCause.VolumeCutover, StopCause.OutdatedCopy,
         ]));
 
     [Test]

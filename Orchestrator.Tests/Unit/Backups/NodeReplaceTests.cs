@@ -163,7 +163,7 @@ internal sealed class NodeReplaceTests
     {
         await BeginLoadAsync();
         if (isRecovered)
-            Cluster.Plane.Apply([.. VolumeHolds.AfterRecovery(_rig.State)]);
+            Cluster.Plane.Apply([.. VolumeLocks.AfterRecovery(_rig.State)]);
         else
             Cluster.Plane.Advance(TimeSpan.FromMinutes(15));
         Advance();

@@ -103,7 +103,7 @@ internal sealed class SafeRestoreTests
         _rig.Cluster.AddToEngine("b", "data", "moved");
         _rig.Cluster.Plane.Apply(Change.Create(current with
         {
-            Meta = new(), Id = "moved", Origin = current.Lineage, NodeId = new("b"), Hostname = "b", IsStale = true, Slots = [],
+            Meta = new(), Id = "moved", Origin = current.DataId, NodeId = new("b"), Hostname = "b", IsStale = true, Slots = [],
             StoredGeneration = saved.AddHours(isNewer ? 1 : -1).ToUnixTimeMilliseconds(),
         }));
         _rig.Cluster.Set(NodeState.Down, "a");

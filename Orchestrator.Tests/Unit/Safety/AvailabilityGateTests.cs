@@ -342,14 +342,14 @@ public sealed class AvailabilityGateTests
     }
 
     /// <summary>Reserves the volume for an operation, and returns the stop without applying it.</summary>
-    private HoldStopResult Stop(string volume)
+    private LockStopResult Stop(string volume)
     {
-        var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = volume, Reason = "held" };
+        var hold = new VolumeLock { Table = Table.VolumeMoves, Operation = volume, Reason = "held" };
         var draft = new VolumeDraft(State, Plane.Now);
-        VolumeHolds.Hold(draft, [.. draft.CopiesOf(volume)], hold);
+        VolumeLocks.Lock(draft, [.. draft.CopiesOf(volume)], hold);
         Plane.Apply([Change.Create(new VolumeMove { Id = volume }), .. draft.Changes]);
         draft = new VolumeDraft(State, Plane.Now);
-        var stop = VolumeHolds.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);
+        var stop = VolumeLocks.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);
         return stop with { Changes = [.. draft.Changes, .. stop.Changes] };
     }
 }

@@ -263,11 +263,11 @@ public sealed class DatabasePeerTests
     });
 
     /// <summary>Returns the stop without applying it.</summary>
-    private HoldStopResult Stop(string volume)
+    private LockStopResult Stop(string volume)
     {
-        var hold = new VolumeHold { Table = Table.BackupRuns, Operation = volume, Reason = "held" };
+        var hold = new VolumeLock { Table = Table.BackupRuns, Operation = volume, Reason = "held" };
         var draft = new VolumeDraft(State, Plane.Now);
-        var stop = VolumeHolds.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);
+        var stop = VolumeLocks.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);
         return stop with { Changes = [.. draft.Changes, .. stop.Changes] };
     }
 }

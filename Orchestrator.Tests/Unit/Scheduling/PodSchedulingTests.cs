@@ -149,7 +149,7 @@ public sealed class PodSchedulingTests
         var mount = isScratch ? Scratch : Data;
         var id = Add(Mounting(mount));
         Assert.That(_plane.State.Volumes.IsEmpty, Is.EqualTo(isScratch));
-        Assert.That(VolumeMounts.MayHoldUntrackedData(mount), Is.False);
+        Assert.That(VolumeMounts.MayContainUntrackedData(mount), Is.False);
         _plane.Apply(Change.Delete(_plane.State.Service(id)!));
         var next = _plane.AddService("next", 1, spec => WithPod(spec, Mounting(mount)));
         _plane.Settle();

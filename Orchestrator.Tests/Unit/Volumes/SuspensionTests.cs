@@ -39,7 +39,7 @@ internal sealed class SuspensionTests
     public void A_released_task_counts_as_suspended_until_its_node_has_responded()
     {
         var cluster = Held();
-        cluster.Plane.Apply(Change.Update(CopyOf(cluster) with { Hold = null }));
+        cluster.Plane.Apply(Change.Update(CopyOf(cluster) with { Lock = null }));
         Reconcile(cluster);
         Assert.That(TaskOf(cluster).Suspension, Is.Not.Null);
         Report(cluster, SuspensionPhase.Stopping);
@@ -52,7 +52,7 @@ internal sealed class SuspensionTests
     {
         var cluster = Held();
         Report(cluster, SuspensionPhase.Stopped);
-        cluster.Plane.Apply(Change.Update(CopyOf(cluster) with { Hold = null, IsStale = true }));
+        cluster.Plane.Apply(Change.Update(CopyOf(cluster) with { Lock = null, IsStale = true }));
         Reconcile(cluster);
         Assert.That(TaskOf(cluster), Has.Property("Suspension").Not.Null.And.Property("Eviction").Not.Null);
     }
@@ -63,7 +63,7 @@ internal sealed class SuspensionTests
     {
         var cluster = Held();
         Report(cluster, phase, TaskState.Shutdown);
-        Assert.That(CopyOf(cluster).Hold!.IsBroken, Is.EqualTo(isBroken));
+        Assert.That(CopyOf(cluster).Lock!.IsBroken, Is.EqualTo(isBroken));
     }
 
     [TestCase(false, false, false)]
@@ -100,13 +100,13 @@ internal sealed class SuspensionTests
         {
             Description = node.Description with { Abilities = AgentAbilities.Volumes | abilities },
         });
-        var hold = new VolumeHold
+        var hold = new VolumeLock
         {
             Table = Table.BackupRuns, Operation = "run", Reason = "being backed up", StopsTasks = true,
             MaxDowntime = TimeSpan.FromSeconds(45),
         };
-        var stops = Suspensions.StopMountingTasks(cluster.State, [copy], hold, StopPermit.Unconditional(cluster.State, StopCause.VolumeSwitch, cluster.Plane.Now), cluster.Plane.Now);
-        cluster.Plane.Apply([Change.Update(copy with { Hold = hold }), .. stops]);
+        var stops = Suspensions.StopMountingTasks(cluster.State, [copy], hold, StopPermit.Unconditional(cluster.State, StopCause.VolumeCutover, cluster.Plane.Now), cluster.Plane.Now);
+        cluster.Plane.Apply([Change.Update(copy with { Lock = hold }), .. stops]);
         return cluster;
     }
 

@@ -137,13 +137,13 @@ public sealed class VolumeMoveTests
     {
         var agent = Cluster.Create("agent", Named("data"), change: spec => spec with { Mode = new() { Kind = ModeKind.Global } });
         var (operation, draft) = (new VolumeMove { Id = "operation" }, new VolumeDraft(Cluster.State, Cluster.Plane.Now));
-        var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = operation.Id, Reason = "held", StopsTasks = true };
-        var stop = VolumeHolds.Stop(Cluster.State, draft, [CopyOnA()], hold, StopCause.VolumeCopy, Cluster.Plane.Now);
+        var hold = new VolumeLock { Table = Table.VolumeMoves, Operation = operation.Id, Reason = "held", StopsTasks = true };
+        var stop = VolumeLocks.Stop(Cluster.State, draft, [CopyOnA()], hold, StopCause.VolumeCopy, Cluster.Plane.Now);
         Cluster.Plane.Apply([Change.Create(operation), .. draft.Changes, .. stop.Changes]);
         Cluster.Set(NodeState.Unknown, "a");
-        Assert.That(VolumeHolds.AreUsersStopped(Cluster.State, CopyOnA()), Is.False);
+        Assert.That(VolumeLocks.AreUsersStopped(Cluster.State, CopyOnA()), Is.False);
         Cluster.Set(NodeState.Ready, "a");
-        Assert.That(VolumeHolds.AreUsersStopped(Cluster.State, CopyOnA()));
+        Assert.That(VolumeLocks.AreUsersStopped(Cluster.State, CopyOnA()));
         Assert.That(Cluster.ReasonOf(agent), Does.StartWith("volume data is held"));
         Cluster.Plane.Apply(Change.Delete(_moves.Move));
         Cluster.Run();
@@ -157,7 +157,7 @@ public sealed class VolumeMoveTests
     {
         Cluster.CreateOnA("db", Named("data"));
         _moves.Start("data", "b");
-        Cluster.Plane.Apply([.. VolumeHolds.AfterRecovery(Cluster.State)]);
+        Cluster.Plane.Apply([.. VolumeLocks.AfterRecovery(Cluster.State)]);
         _moves.Run();
         Assert.That((_moves.Move.Phase, _moves.Move.Attempts), Is.EqualTo((VolumeMovePhase.Failed, 0)));
         Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Empty);
@@ -400,7 +400,7 @@ public sealed class VolumeMoveTests
             Write();
         }
         Assert.That(Cluster.NodesOf(db), Has.Length.EqualTo(1));
-        Assert.That(Cluster.State.Volumes.Values.Where(copy => copy.Hold is not null || copy is { IsIncomplete: true, Removal: "", Warning: "" }), Is.Empty);
+        Assert.That(Cluster.State.Volumes.Values.Where(copy => copy.Lock is not null || copy is { IsIncomplete: true, Removal: "", Warning: "" }), Is.Empty);
 
         void Decide(bool isConfirmed, bool isApplied)
         {

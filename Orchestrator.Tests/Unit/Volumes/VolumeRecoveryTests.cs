@@ -182,7 +182,7 @@ public sealed class VolumeRecoveryTests
             if (hasIncompleteIdentity)
                 StoreIdentities("b");
             draft = new VolumeDraft(State, _cluster.Plane.Now);
-            VolumeSwitch.Complete(draft, State.Volumes[target.Key], [Current]);
+            VolumeCutover.Complete(draft, State.Volumes[target.Key], [Current]);
             _cluster.Plane.Apply([.. draft.Changes]);
         });
         StoreIdentities("a");
@@ -310,11 +310,11 @@ public sealed class VolumeRecoveryTests
         _cluster.Scale(_db, 0);
         _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
         var later = new VolumeDraft(State, _cluster.Plane.Now);
-        VolumeSwitch.Complete(later, State.Volumes[target.Key], [Current]);
+        VolumeCutover.Complete(later, State.Volumes[target.Key], [Current]);
         _cluster.Plane.Apply([.. later.Changes]);
         StoreIdentities("b");
         Restore(_backup);
-        _cluster.Plane.Apply(Change.Update(State.Volumes[target.Key] with { Hold = null }));
+        _cluster.Plane.Apply(Change.Update(State.Volumes[target.Key] with { Lock = null }));
         _cluster.Plane.Advance(TimeSpan.FromMinutes(1));
         _cluster.Write("data", writes => writes.Reset());
         Connect("b");
@@ -495,7 +495,7 @@ public sealed class VolumeRecoveryTests
 
     private void AssertRunsOn(Volume copy)
     {
-        Assert.That((Current.Key, Current.Lineage), Is.EqualTo((copy.Key, copy.Lineage)));
+        Assert.That((Current.Key, Current.DataId), Is.EqualTo((copy.Key, copy.DataId)));
         Assert.That(_cluster.NodesOf(_db), Is.EqualTo(copy.NodeId.Value));
         var required = _cluster.AssignmentOf(_cluster.Plane.Wanted(_db).Single()).RequiredVolumes.Single();
         Assert.That(required.Matches(_disks[copy.NodeId.Value].Volumes!.Find(copy.EngineName)));
@@ -510,8 +510,8 @@ public sealed class VolumeRecoveryTests
 
     private Volume BeginCopy(VolumeDraft draft, string node)
     {
-        var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = _cluster.Plane.Ids.Next(), Reason = "being moved" };
-        var copy = VolumeSwitch.Begin(draft, "data", State.Nodes[node], hold);
+        var hold = new VolumeLock { Table = Table.VolumeMoves, Operation = _cluster.Plane.Ids.Next(), Reason = "being moved" };
+        var copy = VolumeCutover.Begin(draft, "data", State.Nodes[node], hold);
         _cluster.AddToEngine(node, copy.EngineName, copy.Id);
         return copy;
     }
@@ -520,7 +520,7 @@ public sealed class VolumeRecoveryTests
     private void SwitchTo(string node) => WhileStopped(() =>
     {
         var draft = new VolumeDraft(State, _cluster.Plane.Now);
-        VolumeSwitch.Complete(draft, BeginCopy(draft, node), [Current]);
+        VolumeCutover.Complete(draft, BeginCopy(draft, node), [Current]);
         _cluster.Plane.Apply([.. draft.Changes]);
     });
 

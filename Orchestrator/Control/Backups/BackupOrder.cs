@@ -33,6 +33,6 @@ internal static class BackupOrder
         if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop)
             return [];
         var volumesOnNodes = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
-        return [.. volumesOnNodes.SelectMany(copy => VolumeHolds.UsersOf(state, copy))];
+        return [.. volumesOnNodes.SelectMany(copy => VolumeLocks.UsersOf(state, copy))];
     }
 }

@@ -12,7 +12,7 @@ public static class CommandTargets
     public static ServiceTask Find(StateSnapshot state, BackupRun run, Volume volume)
     {
         var view = state.In(run.Namespace);
-        var running = VolumeHolds.UsersOf(view, volume)
+        var running = VolumeLocks.UsersOf(view, volume)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
         // Tasks of jobs, and read-only users such as an exporter, are chosen only if there is no other task.
         var best = running.GroupBy(task => task.Run > 0 || !MountsWritable(task)).MinBy(group => group.Key)?.ToArray()

@@ -12,12 +12,12 @@ internal static class DataLossCheck
         var isInGroup = run.Group.Length > 0; // several volumes are saved together
         var nodeChecksGroups = node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) == true;
         // AcceptsData: the user has confirmed that the current data supersedes the earlier snapshots.
-        if (run.AcceptsData || run.Lineage != copy.Lineage || (isInGroup && !nodeChecksGroups))
+        if (run.AcceptsData || run.DataId != copy.DataId || (isInGroup && !nodeChecksGroups))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
             .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
             .MaxBy(past => past.PhaseStartedAt);
-        if (last is not { BytesDone: > 0 } || last.Lineage != copy.Lineage)
+        if (last is not { BytesDone: > 0 } || last.DataId != copy.DataId)
             return request; // there is no earlier data to compare with
         return WithSizeCheck(WithAgeCheck(request, run, copy, last), last, isInGroup);
     }

@@ -7,7 +7,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A copy is
-/// the data of a named volume on one node, and is stale once another copy has replaced it. <see cref="Volume.Lineage"/>
+/// the data of a named volume on one node, and is stale once another copy has replaced it. <see cref="Volume.DataId"/>
 /// identifies the data: a move or restore keeps it, and a reset or failover changes it. Pure.</summary>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
@@ -27,7 +27,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
     {
         // While a database dump is being loaded into a new copy, the previous copy is stale and locked. It is included,
         // but sorted last, because the loading task may be waiting for a volume that is not restored yet.
-        var remaining = Copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
+        var remaining = Copies.Where(copy => copy.IsActive || copy.Lock is { IsLoading: true })
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
         {
@@ -85,8 +85,8 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>The newest backup holds this copy's data, but a reset or a failover has replaced the copy.</summary>
     private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && LastBackupNamed(copy.DisplayName)?.Lineage == copy.Lineage
-        && CurrentCopies.Of(state, copy.Name).All(current => current.Lineage != copy.Lineage);
+        && LastBackupNamed(copy.DisplayName)?.DataId == copy.DataId
+        && CurrentCopies.Of(state, copy.Name).All(current => current.DataId != copy.DataId);
 
     private BackupRun? LastBackupNamed(string volume) =>
         _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);

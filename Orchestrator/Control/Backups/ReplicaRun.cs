@@ -22,7 +22,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     /// <summary>The chosen replica's volume, with the database's lineage; null if the volume is gone.</summary>
     public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
-        ? copy with { Origin = _selection.Lineage }
+        ? copy with { Origin = _selection.DataId }
         : null;
 
     private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
@@ -32,7 +32,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     [
         .. from copy in Copies
            where state.Node(copy.NodeId) is { IsReady: true }
-           from task in VolumeHolds.UsersOf(state, copy)
+           from task in VolumeLocks.UsersOf(state, copy)
            where task is { Run: 0, Status.State: TaskState.Running, Desired: TaskState.Running } // Run 0: not a job
                && VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly)
            let isPrimary = task.Status.IsPrimary && Primaries.Of(state, task.ServiceId)?.Id == task.Id
@@ -57,7 +57,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     public BackupRun Assign()
     {
         var chosen = run.IsRestore ? RestoreTarget() : Eligible.FirstOrDefault() ?? throw NotReady(run.Volume);
-        var lineages = Copies.Take(MaxRecordedCopies).Select(copy => copy.Lineage);
+        var lineages = Copies.Take(MaxRecordedCopies).Select(copy => copy.DataId);
         var selection = _selection with { Volume = chosen.Copy.DisplayName, Copies = [.. lineages] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
@@ -83,14 +83,14 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         if (ShouldTryAnotherReplica(result))
             return retry with { Phase = BackupPhase.Queued, NodeId = null, Replica = withFailure };
         return result.IsEmptied
-            ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { Lineage = run.Id } }
+            ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { DataId = run.Id } }
             : null;
     }
 
     /// <summary>Sets the database's lineage. A new one starts if none of the last run's replicas still runs.</summary>
-    public BackupRun WithLineage(SnapshotHistory history) => _selection.Lineage.Length > 0
+    public BackupRun WithDataId(SnapshotHistory history) => _selection.DataId.Length > 0
         ? run
-        : run with { Replica = _selection with { Lineage = ExistingLineage(history) ?? run.Id } };
+        : run with { Replica = _selection with { DataId = ExistingDataId(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
@@ -116,22 +116,22 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         return !isPrimaryWiped && hasTriesLeft && Eligible.Any(replica => !IsChosen(replica));
     }
 
-    private string? ExistingLineage(SnapshotHistory history)
+    private string? ExistingDataId(SnapshotHistory history)
     {
         var last = new BackupCatalog(state).Runs[run.Subject]
-            .Where(past => past is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
+            .Where(past => past is { Phase: BackupPhase.Succeeded, DataId.Length: > 0 })
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { Replica: { } earlier })
-            return LineageOfNewestSnapshot(history);
-        var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
-        return Running.Any(replica => earlier.Copies.Contains(replica.Copy.Lineage)) ? lineage : null;
+            return DataIdOfNewestSnapshot(history);
+        var lineage = last.IsRestore ? last.DataId : earlier.DataId;
+        return Running.Any(replica => earlier.Copies.Contains(replica.Copy.DataId)) ? lineage : null;
     }
 
     /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's lineage is reused only if a
     /// running replica's volume predates that snapshot.</summary>
-    private string? LineageOfNewestSnapshot(SnapshotHistory history) =>
+    private string? DataIdOfNewestSnapshot(SnapshotHistory history) =>
         history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
-        && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time) ? SnapshotNames.LineageOf(newest) : null;
+        && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time) ? SnapshotNames.DataIdOf(newest) : null;
 
     /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>
     private Candidate RestoreTarget()

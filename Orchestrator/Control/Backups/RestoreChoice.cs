@@ -20,7 +20,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private bool IsFromSameVolume => run.Source == run.Volume;
 
-    private bool SkipsPartners => run.IsAlone || !IsFromSameVolume;
+    private bool SkipsSiblings => run.IsAlone || !IsFromSameVolume;
 
     private BackupOwners Owners => history.Owners;
 
@@ -33,11 +33,11 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
         RequireMatchingCommand(snapshot, isDump);
-        var partners = SkipsPartners ? [] : PartnersToRestore(snapshot);
+        var partners = SkipsSiblings ? [] : SiblingsToRestore(snapshot);
         var mainRun = run with
         {
             Snapshot = snapshot.Id,
-            Lineage = IsFromSameVolume ? history.LineageOf(run.Source).LineageAfterRestoreOf(snapshot) : "",
+            DataId = IsFromSameVolume ? history.AcceptanceOf(run.Source).DataIdAfterRestoreOf(snapshot) : "",
             Group = partners.Count > 0 ? run.Id : "",
         };
         if (!isDump)
@@ -45,7 +45,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, partners);
         foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
             mainRun = mainRun.WithWarning(warning);
-        return [mainRun, .. partners.Select(volume => PartnerRunOf(volume, snapshot))];
+        return [mainRun, .. partners.Select(volume => SiblingRunOf(volume, snapshot))];
     }
 
     private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
@@ -66,13 +66,13 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         Settings = restore.Settings with { Command = [] },
     };
 
-    private List<string> PartnersToRestore(ResticSnapshot snapshot)
+    private List<string> SiblingsToRestore(ResticSnapshot snapshot)
     {
-        if (SnapshotNames.HasUnlistedPartners(snapshot))
-            throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
-        var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
+        if (SnapshotNames.HasUnlistedSiblings(snapshot))
+            throw SiblingError(snapshot, "the node cannot list all of them: upgrade it");
+        var partners = SnapshotNames.SiblingsOf(snapshot).ToArray();
         var orphaned = partners
-            .Where(name => IsOrphaned(name) && history.PartnerSnapshotOf(snapshot, name) is not null);
+            .Where(name => IsOrphaned(name) && history.SiblingSnapshotOf(snapshot, name) is not null);
         return [.. _siblings.Transitive(run.Volume, partners.Contains).Union(orphaned)];
     }
 
@@ -142,13 +142,13 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     {
         if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
-        var lineage = SnapshotNames.LineageOf(snapshot);
-        var hasFailedOver = active.Warning.Length > 0 && active.Lineage != lineage;
+        var lineage = SnapshotNames.DataIdOf(snapshot);
+        var hasFailedOver = active.Warning.Length > 0 && active.DataId != lineage;
         if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false }) // the active copy still has the data
             return null;
         return state.Volumes.StartingWith($"{active.Name}/").Select(row => row.Value)
             .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 })
-            .Where(copy => copy.Lineage == lineage && state.Node(copy.NodeId) is { IsDown: false })
+            .Where(copy => copy.DataId == lineage && state.Node(copy.NodeId) is { IsDown: false })
             .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about when it became stale
             .MaxBy(copy => copy.Generation);
     }
@@ -156,30 +156,30 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private static string TimeOf(ResticSnapshot snapshot) =>
         FormattableString.Invariant($"{snapshot.Time.UtcDateTime:u}");
 
-    private BackupRun PartnerRunOf(string volume, ResticSnapshot chosen)
+    private BackupRun SiblingRunOf(string volume, ResticSnapshot chosen)
     {
         if (state.Format < Formats.DataSafety)
-            throw PartnerError(chosen, "a manager runs an older version: upgrade it");
+            throw SiblingError(chosen, "a manager runs an older version: upgrade it");
         if (run.ForbiddenVolumes.Contains(volume))
-            throw PartnerError(chosen, $"you lack the host permissions of the tasks of volume {volume}");
+            throw SiblingError(chosen, $"you lack the host permissions of the tasks of volume {volume}");
         var listing = history.ListingOf(volume);
         if (listing is { Result.Error: { Length: > 0 } error })
-            throw PartnerError(chosen, $"the repository of volume {volume} cannot be read: {error}");
-        var match = history.PartnerSnapshotOf(chosen, volume)
-            ?? throw PartnerError(chosen, $"the snapshot of volume {volume} is missing");
+            throw SiblingError(chosen, $"the repository of volume {volume} cannot be read: {error}");
+        var match = history.SiblingSnapshotOf(chosen, volume)
+            ?? throw SiblingError(chosen, $"the snapshot of volume {volume} is missing");
         if (state.Node(run.NodeId!.Value) is { } node
             && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
-            throw PartnerError(chosen, problem);
+            throw SiblingError(chosen, problem);
         return AsFileRestore(run) with
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id,
-            Lineage = history.LineageOf(volume).LineageAfterRestoreOf(match),
+            DataId = history.AcceptanceOf(volume).DataIdAfterRestoreOf(match),
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }
 
-    private StorageException PartnerError(ResticSnapshot snapshot, string reason) => StorageException.Conflict(
+    private StorageException SiblingError(ResticSnapshot snapshot, string reason) => StorageException.Conflict(
         $"snapshot {snapshot.Id[..8]} was saved together with other volumes, but {reason}. To restore only this "
         + $"volume, add --from {run.Volume}");
 
@@ -215,9 +215,9 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         foreach (var copy in elsewhere)
             yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
                 + "both volumes are on one node: restore or move that one too";
-        foreach (var partner in SkipsPartners ? [] : SnapshotNames.PartnersOf(snapshot).Except(restored))
+        foreach (var partner in SkipsSiblings ? [] : SnapshotNames.SiblingsOf(snapshot).Except(restored))
             yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"
-                + (history.PartnerSnapshotOf(snapshot, partner) is { } match
+                + (history.SiblingSnapshotOf(snapshot, partner) is { } match
                     ? $": its matching snapshot is {match.Id[..8]}"
                     : "");
     }

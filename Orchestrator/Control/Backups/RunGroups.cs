@@ -38,7 +38,7 @@ public static class RunGroups
         var siblings = new VolumeSiblings(state, ns);
         // Read the earlier members from the restic repository: a restored cluster state lacks the most recent runs.
         var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>()
-            .SelectMany(SnapshotNames.PartnersOf).ToArray();
+            .SelectMany(SnapshotNames.SiblingsOf).ToArray();
         // If no service mounts these volumes, no spec defines siblings. Use the unmounted earlier members instead.
         var ofRemovedService = names.Any(IsMounted) ? [] : earlierMembers.Where(name => !IsMounted(name));
         return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)

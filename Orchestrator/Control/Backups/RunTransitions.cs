@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Backups;
 /// The state machine of a run: the backup or restore of one volume. The runs for volumes that the same tasks use form a
 /// group, and advance together. Each method returns the changes of one transition. Pure; one instance per decision.
 /// <para>A copy is a volume's data on one node, and is active while tasks may use it. A run locks each of its copies
-/// with a <see cref="VolumeHold"/>, which changes in the same transaction as the phase.</para>
+/// with a <see cref="VolumeLock"/>, which changes in the same transaction as the phase.</para>
 /// <para>A lineage is an ID of a volume's data, and changes when the volume is wiped. A dump is a database export, as
 /// from pg_dump. One replica may save or load the dump on behalf of all replicas.</para>
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
@@ -29,12 +29,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>The node resumed the stopped tasks before all snapshots of the backup were saved.</summary>
     public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
         && Runs.Any(entry => entry.Snapshot.Length == 0)
-        && Runs.SelectMany(ActiveCopies).Any(copy => copy.Hold is { IsBroken: true });
+        && Runs.SelectMany(ActiveCopies).Any(copy => copy.Lock is { IsBroken: true });
 
-    private Volume? LoadingCopy => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsHeldBy(c, run));
+    private Volume? LoadingCopy => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsLockedBy(c, run));
 
-    public static bool IsHeldBy(Volume copy, BackupRun run) =>
-        copy.Hold is { Table: Table.BackupRuns } hold && hold.Operation == LockOf(run).Operation;
+    public static bool IsLockedBy(Volume copy, BackupRun run) =>
+        copy.Lock is { Table: Table.BackupRuns } hold && hold.Operation == LockOf(run).Operation;
 
     /// <returns>why the node cannot run restic; null if it can</returns>
     public static string? NodeProblemOf(Node? node, string hostname) => node switch
@@ -77,7 +77,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             node = copy.NodeId;
         }
         foreach (var entry in runs)
-            VolumeHolds.Hold(_volumes, ActiveCopies(entry), LockOf(entry));
+            VolumeLocks.Lock(_volumes, ActiveCopies(entry), LockOf(entry));
         // A restore that has a group has already chosen its snapshots, so it skips the phase Preparing.
         return run is { IsRestore: true, Group.Length: > 0 }
             ? BeginDownload(runs)
@@ -92,11 +92,11 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (LockConflictOf(Runs) is { } reason)
             return Wait(reason);
         Volume[] active = [.. Runs.SelectMany(ActiveCopies)];
-        if (active.Any(copy => copy.Hold is not { StopsTasks: true }))
+        if (active.Any(copy => copy.Lock is not { StopsTasks: true }))
             return BeginStop(active);
         if (run.IsRestore)
             return CutOverWhenStopped(active);
-        return active.All(copy => VolumeHolds.AreUsersStopped(state, copy))
+        return active.All(copy => VolumeLocks.AreUsersStopped(state, copy))
             ? RequeueIfVolumeAdded() ?? Enter(BackupPhase.Saving, Runs)
             : [];
     }
@@ -106,15 +106,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         // Tasks on a down node are not awaited: they can only write to the copy that is being replaced.
         var reachable = Array.FindAll(active, IsReachable);
-        if (reachable.Any(copy => !copy.Hold!.IsBroken && !VolumeHolds.AreUsersStopped(state, copy)))
+        if (reachable.Any(copy => !copy.Lock!.IsBroken && !VolumeLocks.AreUsersStopped(state, copy)))
             return [];
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
-        if (!evictions.IsEmpty || reachable.Any(copy => VolumeHolds.UsersOf(state, copy).Any()))
+        if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions;
         if (run.LoadsNewCopy)
             return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
         foreach (var entry in Runs)
-            VolumeSwitch.Complete(_volumes, NewCopyOf(entry)!, ActiveCopies(entry));
+            VolumeCutover.Complete(_volumes, NewCopyOf(entry)!, ActiveCopies(entry));
         return EndRestore(Runs);
     }
 
@@ -140,8 +140,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         // The backup is retried if a replica's dump has failed, or if the volume's data appears to have been wiped.
         if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry)
             return Enter(retry.Phase, [retry]);
-        if (result.IsEmptied && ActiveCopies(run) is [var emptied] && IsHeldBy(emptied, run))
-            return RestartWithNewLineage(emptied, result.Error);
+        if (result.IsEmptied && ActiveCopies(run) is [var emptied] && IsLockedBy(emptied, run))
+            return RestartWithNewDataId(emptied, result.Error);
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Note.Length > 0 && state.Format >= Formats.Version05)
             next = next with { Note = result.Note };
@@ -186,13 +186,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             Runs.Select(r => r.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
         : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(r => r with { Error = error }));
 
-    private static VolumeHold LockOf(BackupRun entry) => new()
+    private static VolumeLock LockOf(BackupRun entry) => new()
     {
         Table = Table.BackupRuns, Operation = entry.IsFirst ? entry.Id : entry.Group,
         Reason = entry.IsRestore ? "being restored" : "being backed up",
     };
 
-    private ImmutableArray<Change> RestartWithNewLineage(Volume emptied, string error)
+    private ImmutableArray<Change> RestartWithNewDataId(Volume emptied, string error)
     {
         _volumes.Put(emptied with { Origin = run.Id });
         // The other runs of a group are in progress, so a run in a group only repeats its step.
@@ -224,12 +224,12 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> BeginStop(Volume[] active)
     {
-        if (VolumeHolds.JobUsing(state, active.Where(IsReachable)) is { } job)
+        if (VolumeLocks.JobUsing(state, active.Where(IsReachable)) is { } job)
             return Wait($"the job {state.NameOf(job)} is using the volume");
         var hold = LockOf(run);
         if (!run.IsRestore && state.Format >= Formats.DataSafety)
             hold = hold with { MaxDowntime = Runs.Min(entry => entry.Settings.MaxDowntime) };
-        var stop = VolumeHolds.Stop(
+        var stop = VolumeLocks.Stop(
             state, _volumes, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
@@ -261,7 +261,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var entry in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithLineage(history)])
+        foreach (var entry in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithDataId(history)])
             prepared.Add(PrepareBackup(entry, history, catalog, warnings));
         var stopsTasks = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
         return Enter(stopsTasks ? BackupPhase.Precopying : BackupPhase.Saving,
@@ -277,7 +277,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
                 earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
-        var lineage = CheckLineage(entry, history, warnings);
+        var lineage = CheckDataId(entry, history, warnings);
         // Only the snapshots of this cluster, and of the clusters that it was restored from, can be a parent.
         var related = history.SnapshotsOf(entry.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
         if (related is [.., var newest] && history.Owners.HasDiverged(newest))
@@ -286,22 +286,22 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(run));
         return entry with
         {
-            Parent = parent?.Id ?? "", Lineage = lineage,
+            Parent = parent?.Id ?? "", DataId = lineage,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
     }
 
     /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
     /// <returns>the lineage that is accepted as the volume's data; empty unless there is exactly one copy</returns>
-    private string CheckLineage(BackupRun entry, SnapshotHistory history, List<string> warnings)
+    private string CheckDataId(BackupRun entry, SnapshotHistory history, List<string> warnings)
     {
         Volume?[] copies = run.Replica is null ? [.. ActiveCopies(entry)] : [new ReplicaRun(state, entry).Copy];
         if (copies is not [{ } copy])
             return "";
         var lineage = entry.AcceptsData
-            ? copy.Lineage
-            : history.LineageOf(entry.Volume).AcceptedLineage(copy, entry.Settings.Repository);
-        if (lineage != copy.Lineage)
+            ? copy.DataId
+            : history.AcceptanceOf(entry.Volume).AcceptedDataId(copy, entry.Settings.Repository);
+        if (lineage != copy.DataId)
             warnings.Add(ReplacedWarning(entry));
         var isDump = SnapshotNames.KindOf(run) == SnapshotNames.Dump;
         if (!isDump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
@@ -336,7 +336,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
         foreach (var entry in runs)
-            VolumeSwitch.Begin(_volumes, EngineNames.Of(entry.Namespace, entry.Volume), node, LockOf(entry));
+            VolumeCutover.Begin(_volumes, EngineNames.Of(entry.Namespace, entry.Volume), node, LockOf(entry));
         return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
@@ -355,15 +355,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private ImmutableArray<Change> EndRestore(BackupRun[] runs)
     {
         foreach (var entry in runs)
-            if (entry.Lineage.Length > 0 && ActiveCopies(entry) is [var copy] && copy.NodeId == entry.NodeId)
-                _volumes.Put(copy with { Origin = entry.Lineage });
+            if (entry.DataId.Length > 0 && ActiveCopies(entry) is [var copy] && copy.NodeId == entry.NodeId)
+                _volumes.Put(copy with { Origin = entry.DataId });
         return ReleaseAndEnter(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
     }
 
     private BackupRun WithUndoAdvice(BackupRun entry)
     {
         var earlier = state.Volumes.StartingWith($"{EngineNames.Of(entry.Namespace, entry.Volume)}/")
-            .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, entry) && IsReachable(copy)
+            .Select(row => row.Value).FirstOrDefault(copy => IsLockedBy(copy, entry) && IsReachable(copy)
                 && CopiesOf(entry).Any(updated => updated.Key == copy.Key && updated.IsStale));
         return earlier is null || state.Format < Formats.Version05 ? entry : entry with
         {
@@ -379,7 +379,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return NewCopyOf(entry) is { } target && IsReachable(target)
                 ? null
                 : "the node with the restored copy is unavailable";
-        return ActiveCopies(entry) is [var copy] && IsHeldBy(copy, entry) && copy.NodeId == entry.NodeId
+        return ActiveCopies(entry) is [var copy] && IsLockedBy(copy, entry) && copy.NodeId == entry.NodeId
             ? NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
             : "the volume was replaced during the backup";
     }
@@ -390,13 +390,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private Volume[] ActiveCopies(BackupRun entry) => [.. CopiesOf(entry).Where(copy => copy.IsActive)];
 
     private Volume? NewCopyOf(BackupRun entry) =>
-        CopiesOf(entry).FirstOrDefault(copy => copy.IsIncomplete && IsHeldBy(copy, entry));
+        CopiesOf(entry).FirstOrDefault(copy => copy.IsIncomplete && IsLockedBy(copy, entry));
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
     private string? LockConflictOf(BackupRun[] runs) => runs
-        .SelectMany(entry => CopiesOf(entry).Where(copy => !IsHeldBy(copy, entry)))
-        .Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null);
+        .SelectMany(entry => CopiesOf(entry).Where(copy => !IsLockedBy(copy, entry)))
+        .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
     private ImmutableArray<Change> ReleaseAndEnter(BackupPhase phase, IEnumerable<BackupRun> runs)
@@ -406,8 +406,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             taskChanges = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _volumes, loading, now)
                 : DumpLoads.Undo(state, _volumes, loading, now);
-        foreach (var copy in Runs.SelectMany(r => CopiesOf(r).Where(copy => IsHeldBy(copy, r))).ToArray())
-            VolumeHolds.Release(_volumes, copy);
+        foreach (var copy in Runs.SelectMany(r => CopiesOf(r).Where(copy => IsLockedBy(copy, r))).ToArray())
+            VolumeLocks.Release(_volumes, copy);
         return Enter(phase, runs.Select(entry => WithOutcome(entry, hasFailed: phase == BackupPhase.Failed)))
             .AddRange(taskChanges).AddRange(ScratchServices.Remove(state, run));
     }

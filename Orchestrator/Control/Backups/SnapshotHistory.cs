@@ -6,11 +6,11 @@ public sealed record VolumeSnapshots(string Volume, BackupRepository Repository,
 
 /// <summary>Decides which restic snapshots are valid, for restore and retention. Volumes that are backed up while their
 /// tasks are stopped together form a consistency group, and are each other's partners. A volume is replaced if it got
-/// other data, as after a reset, and emptied if it lost all its files; see <see cref="VolumeLineage"/>. Pure.</summary>
+/// other data, as after a reset, and emptied if it lost all its files; see <see cref="SnapshotAcceptance"/>. Pure.</summary>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, VolumeLineage> _lineages = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SnapshotAcceptance> _acceptances = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Volume, string? Group), ResticSnapshot> _byGroup = [];
     private readonly HashSet<string> _failed = [];
 
@@ -22,7 +22,7 @@ public sealed class SnapshotHistory
         {
             var (volume, snapshots) = (listing.Volume, listing.Result.Snapshots);
             _listings[volume] = listing;
-            _lineages[volume] = new VolumeLineage(state, catalog, ns, volume, snapshots);
+            _acceptances[volume] = new SnapshotAcceptance(state, catalog, ns, volume, snapshots);
             var failures = catalog.BackupsOf(ns, volume).Where(run => run.Phase == BackupPhase.Failed).ToArray();
             foreach (var snapshot in snapshots)
             {
@@ -37,7 +37,7 @@ public sealed class SnapshotHistory
 
     public VolumeSnapshots? ListingOf(string volume) => _listings.GetValueOrDefault(volume);
 
-    public VolumeLineage LineageOf(string volume) => _lineages[volume];
+    public SnapshotAcceptance AcceptanceOf(string volume) => _acceptances[volume];
 
     /// <summary>Oldest first.</summary>
     public ImmutableArray<ResticSnapshot> SnapshotsOf(string volume) => ListingOf(volume)?.Result.Snapshots ?? [];
@@ -45,7 +45,7 @@ public sealed class SnapshotHistory
     public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
     /// <returns>the partner's snapshot in the same consistency group; null if it is missing</returns>
-    public ResticSnapshot? PartnerSnapshotOf(ResticSnapshot snapshot, string partner) =>
+    public ResticSnapshot? SiblingSnapshotOf(ResticSnapshot snapshot, string partner) =>
         SnapshotNames.GroupOf(snapshot) is { } groupId ? _byGroup.GetValueOrDefault((partner, groupId)) : null;
 
     /// <returns>why it is not restored by default, as text to follow "snapshot ID"; null if it is valid</returns>
@@ -55,14 +55,14 @@ public sealed class SnapshotHistory
             return "is from a backup that failed";
         if (SnapshotNames.IsSafetySnapshot(snapshot))
             return "was taken just before a restore";
-        if (_lineages[volume].IsReplaced(snapshot))
+        if (_acceptances[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
         // Skip partners without any snapshot: their repository is unknown or unreadable, so the group may be complete.
-        foreach (var partner in SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
+        foreach (var partner in SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
         {
-            if (PartnerSnapshotOf(snapshot, partner) is not { } match)
+            if (SiblingSnapshotOf(snapshot, partner) is not { } match)
                 return $"has no snapshot of volume {partner} from the same stop";
-            if (_lineages[partner].IsReplaced(match))
+            if (_acceptances[partner].IsReplaced(match))
                 return $"was taken after volume {partner} was replaced";
         }
         return EmptiedIn(volume, snapshot) is [var emptied, ..]
@@ -76,17 +76,17 @@ public sealed class SnapshotHistory
     {
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
             return false;
-        var partners = SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return partners.All(partner => PartnerSnapshotOf(snapshot, partner) is not null)
+        var partners = SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
+        return partners.All(partner => SiblingSnapshotOf(snapshot, partner) is not null)
             && DefectOf(volume, snapshot) is not null;
     }
 
     /// <summary>The volumes of the snapshot's consistency group that had lost all their files.</summary>
     public string[] EmptiedIn(string volume, ResticSnapshot snapshot) =>
     [
-        .. SnapshotNames.PartnersOf(snapshot).Prepend(volume).Where(name =>
-            (name == volume ? snapshot : PartnerSnapshotOf(snapshot, name)) is { } match
-            && _lineages[name].IsEmptied(match)),
+        .. SnapshotNames.SiblingsOf(snapshot).Prepend(volume).Where(name =>
+            (name == volume ? snapshot : SiblingSnapshotOf(snapshot, name)) is { } match
+            && _acceptances[name].IsEmptied(match)),
     ];
 
     /// <returns>the newest valid snapshot, preferably of this cluster or one it was restored from; else null</returns>

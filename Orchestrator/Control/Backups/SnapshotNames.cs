@@ -18,9 +18,9 @@ public static class SnapshotNames
 
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
-    private const string LineagePrefix = "lineage=";
+    private const string DataIdPrefix = "lineage=";
     private const string ReplacesPrefix = "replaces=";
-    private const string PartnerPrefix = "with=";
+    private const string SiblingPrefix = "with=";
     private const string AcceptedTag = "accepted";
     private const string SafetySnapshotTag = "before-restore";
     private const string ImagePrefix = "image=";
@@ -28,7 +28,7 @@ public static class SnapshotNames
     /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
     private const string GroupPrefix = "set=";
 
-    private const int LineageLength = 16;
+    private const int DataIdLength = 16;
 
     /// <summary>Only a volume's host name contains a slash, so it never collides with the cluster's.</summary>
     public static string HostOf(string ns, string volume) =>
@@ -48,7 +48,7 @@ public static class SnapshotNames
 
     /// <summary>Tags a safety snapshot, taken before a dump is loaded. It is never restored by default.</summary>
     public static ImmutableArray<string> SafetySnapshotTagsOf(Cluster cluster, Volume copy) =>
-        [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage,
+        [.. OwnerTags(cluster), KindPrefix + Dump, DataIdPrefix + copy.Id, ReplacesPrefix + copy.DataId,
             SafetySnapshotTag];
 
     public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
@@ -59,14 +59,14 @@ public static class SnapshotNames
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
         if (copy is not null)
-            tags.Add(LineagePrefix + copy.Lineage);
-        if (copy is not null && copy.Lineage != run.Lineage)
-            tags.Add(ReplacesPrefix + run.Lineage);
+            tags.Add(DataIdPrefix + copy.DataId);
+        if (copy is not null && copy.DataId != run.DataId)
+            tags.Add(ReplacesPrefix + run.DataId);
         if (run.AcceptsData)
             tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
             tags.Add($"{GroupPrefix}{run.Group}/{runs.Length}");
-        return [.. tags, .. runs.Where(other => other.Id != run.Id).Select(other => PartnerPrefix + other.Volume)];
+        return [.. tags, .. runs.Where(other => other.Id != run.Id).Select(other => SiblingPrefix + other.Volume)];
     }
 
     /// <summary>Whether the run saved or restores this snapshot. A run may store only a prefix of the ID.</summary>
@@ -78,25 +78,25 @@ public static class SnapshotNames
     /// <summary>The user confirmed with <c>--accept</c> that this data supersedes the earlier snapshots.</summary>
     public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
 
-    public static bool HasLineage(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).Any();
+    public static bool HasDataId(ResticSnapshot snapshot) => ValuesOf(snapshot, DataIdPrefix).Any();
 
     /// <summary>A snapshot from before version 0.4 has no lineage tag, so a prefix of its own ID is used.</summary>
-    public static string LineageOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineagePrefix).FirstOrDefault()
-        ?? snapshot.Id[..Math.Min(LineageLength, snapshot.Id.Length)];
+    public static string DataIdOf(ResticSnapshot snapshot) => ValuesOf(snapshot, DataIdPrefix).FirstOrDefault()
+        ?? snapshot.Id[..Math.Min(DataIdLength, snapshot.Id.Length)];
 
     /// <returns>the lineage of the last known good data, if the snapshot's lineage differs; otherwise null</returns>
-    public static string? ReplacedLineageOf(ResticSnapshot snapshot) =>
+    public static string? ReplacedDataIdOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 
     /// <returns>the snapshot's consistency group; null for a volume that was saved alone</returns>
     public static string? GroupOf(ResticSnapshot snapshot) => ValuesOf(snapshot, GroupPrefix).FirstOrDefault();
 
     /// <summary>The volume names have no namespace prefix.</summary>
-    public static IEnumerable<string> PartnersOf(ResticSnapshot snapshot) => ValuesOf(snapshot, PartnerPrefix);
+    public static IEnumerable<string> SiblingsOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SiblingPrefix);
 
     /// <summary>Whether the group is larger than its partner tags imply, because an old agent truncated them.</summary>
-    public static bool HasUnlistedPartners(ResticSnapshot snapshot) =>
-        GroupOf(snapshot)?.EndsWith($"/{PartnersOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
+    public static bool HasUnlistedSiblings(ResticSnapshot snapshot) =>
+        GroupOf(snapshot)?.EndsWith($"/{SiblingsOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 
     public static string KindOf(BackupRun run) => run.IsCluster ? Cluster : run.Settings.Consistency switch
     {

@@ -17,7 +17,7 @@ internal sealed class SnapshotRetention(
     /// <summary>The snapshots to delete, oldest first. Snapshots that another cluster took never expire.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
         history.IsOwn(snapshot) && !KeptIdsOf(volume).Contains(snapshot.Id)
-        && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
+        && !SnapshotNames.SiblingsOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
 
     /// <summary>Like <c>restic forget</c>, keeps the newest snapshot of each of the last N non-empty periods.</summary>
     private static IEnumerable<ResticSnapshot> Retain(BackupRetention rules, IReadOnlyList<ResticSnapshot> newestFirst)
@@ -42,7 +42,7 @@ internal sealed class SnapshotRetention(
             return false;
         // If the partner's snapshots could not be listed, assume that it is needed.
         return history.ListingOf(partner) is not { Result.Error: "" }
-            || (history.PartnerSnapshotOf(snapshot, partner) is { } match && KeptIdsOf(partner).Contains(match.Id));
+            || (history.SiblingSnapshotOf(snapshot, partner) is { } match && KeptIdsOf(partner).Contains(match.Id));
     }
 
     private HashSet<string> KeptIdsOf(string volume)
@@ -54,13 +54,13 @@ internal sealed class SnapshotRetention(
         // The rules are applied separately to the snapshots without defects, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
         // Each reset of a volume starts a new lineage. A lineage newer than the last good snapshot may hold real data.
-        var newestPerLineage = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
-            .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
+        var newestPerDataId = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
+            .Where(SnapshotNames.HasDataId).DistinctBy(SnapshotNames.DataIdOf);
         // An emptied volume counts as data loss, so keep the snapshot that records that the user has accepted it.
         var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
-            [.. Retain(rules, good), .. Retain(rules, all), .. newestPerLineage, .. acceptedEmpty, .. recent];
+            [.. Retain(rules, good), .. Retain(rules, all), .. newestPerDataId, .. acceptedEmpty, .. recent];
         return _kept[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

@@ -134,7 +134,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
 
     private Volume LockedVolume(Func<Volume, bool> matches) => state.Volumes
         .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
-        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run) && matches(copy))
+        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsLockedBy(copy, run) && matches(copy))
         ?? throw StorageException.Conflict("the volume was replaced meanwhile");
 
     /// <summary>Lists the snapshots of each volume in the group. The calls are sequential, because two concurrent
@@ -165,7 +165,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     private IEnumerable<StepCall> ListRelatedVolumes()
     {
         var relatedVolumes = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
-            .SelectMany(SnapshotNames.PartnersOf).Except(_listings.Select(listing => listing.Volume))
+            .SelectMany(SnapshotNames.SiblingsOf).Except(_listings.Select(listing => listing.Volume))
             .Take(RunGroups.MaxVolumes).ToArray();
         var policyRepo = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
         foreach (var related in relatedVolumes)
@@ -211,7 +211,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         var removed = history.SnapshotsOf(member.Volume).Where(item => request.Forget.Contains(item.Id));
         Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
         var created = history.SnapshotsOf(member.Volume).Where(item => SnapshotNames.BelongsTo(item, member));
-        if (created.Any(item => history.LineageOf(member.Volume).IsEmptied(item)))
+        if (created.Any(item => history.AcceptanceOf(member.Volume).IsEmptied(item)))
             Result = Result with { Warning = EmptiedWarning(member) };
     }
 

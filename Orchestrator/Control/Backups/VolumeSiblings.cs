@@ -31,7 +31,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     {
         var taskMounts = BackupCatalog.ActiveCopies(state, ns, volume)
             .Where(copy => state.Node(copy.NodeId) is { IsDown: false })
-            .SelectMany(copy => VolumeHolds.UsersOf(state, copy)).Select(task => VolumeMounts.Of(state, task));
+            .SelectMany(copy => VolumeLocks.UsersOf(state, copy)).Select(task => VolumeMounts.Of(state, task));
         var specMounts = SlotsMounting(volume).Select(slot => slot.Mounts);
         return taskMounts.Concat(specMounts).Select(WritableNames).Where(names => names.Contains(volume))
             .SelectMany(names => names).Concat(FormerSiblingsOf(volume))

@@ -60,7 +60,7 @@ public static class NodeFitness
     /// is restoring a backup.</summary>
     public static bool IsProtectedFromDrain(StateSnapshot state, ServiceTask task)
     {
-        if (VolumeHolds.RestoredBy(state, task) is not null)
+        if (VolumeLocks.RestoredBy(state, task) is not null)
             return true; // it or a sharer is restoring a database dump
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
         var mustStayAvailable =

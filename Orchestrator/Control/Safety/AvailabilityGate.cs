@@ -55,7 +55,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         if (rule.WaitsForRestore && VolumeBeingRestored(tasks) is { } volume)
         {
             _waitsForRestoreOrPeer = true;
-            return VolumeHolds.ReasonOf(volume);
+            return VolumeLocks.ReasonOf(volume);
         }
         if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
             return null;
@@ -122,7 +122,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private Volume? VolumeBeingRestored(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
         ? null
-        : tasks.Select(task => VolumeHolds.RestoredBy(_state, task)).FirstOrDefault(volume => volume is not null);
+        : tasks.Select(task => VolumeLocks.RestoredBy(_state, task)).FirstOrDefault(volume => volume is not null);
 
     private string? ExceededLimit(ServiceTask[] serving, StopRule rule)
     {
@@ -200,7 +200,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
     private bool MayUseLockedVolume(ServiceTask task) => (IsSharer(task) || _state.SpecOf(task).Template.HasMounts())
-        && _state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Hold is not null);
+        && _state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Lock is not null);
 
     private static bool IsSharer(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
 

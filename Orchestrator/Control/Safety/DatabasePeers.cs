@@ -46,5 +46,5 @@ public static class DatabasePeers
         ImageName.NamesOf(service.Spec.Template.Container.Image)[0];
 
     private static IEnumerable<string> DataSourcesOf(Service service) => WritableMounts.Of(service.Spec.Template)
-        .Select(mount => mount.Source).Where(MountSources.MayHoldData).Distinct();
+        .Select(mount => mount.Source).Where(MountSources.MayContainData).Distinct();
 }

@@ -61,7 +61,7 @@ internal static class StopRules
         StopCause.Duplicate => new(WaitsForRestore: true),
 
         // Delaying these stops would not preserve availability.
-        StopCause.NodeLost or StopCause.RunEnded or StopCause.OwnerStopped or StopCause.VolumeSwitch => new(),
+        StopCause.NodeLost or StopCause.RunEnded or StopCause.OwnerStopped or StopCause.VolumeCutover => new(),
         // The task uses an outdated copy of its volume, so any further write would be lost.
         StopCause.OutdatedCopy => new(),
         StopCause.ForcedDrain => new(),

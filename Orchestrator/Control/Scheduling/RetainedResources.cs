@@ -43,7 +43,7 @@ internal sealed class RetainedResources
                 stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
             var isStoppedByUpdate = nextRevision is not null && nextRevision != stopped.Revision
                 && stopped is { Eviction: null, Desired: TaskState.Shutdown };
-            if (isStoppedByUpdate || VolumeHolds.EvictedByHold(stopped)) // evicted for a backup, restore or move
+            if (isStoppedByUpdate || VolumeLocks.EvictedByLock(stopped)) // evicted for a backup, restore or move
                 return old;
         }
         return null;
@@ -86,7 +86,7 @@ internal sealed class RetainedResources
         var stored = _state.All(StoredKinds.VolumeMoves);
         List<VolumeMove> moves = stored.IsEmpty ? [] : [.. stored.Values.Where(IsStoppingTasks)];
         // A moving task that has not ended yet also needs resources on the target node.
-        foreach (var move in moves.Where(move => move.IsBeforeSwitch))
+        foreach (var move in moves.Where(move => move.IsBeforeCutover))
             foreach (var task in _state.TasksOn(move.Source).Values)
                 if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
                     Reserve(task, task, move.Target);
@@ -97,7 +97,7 @@ internal sealed class RetainedResources
             var move = moves.Find(candidate => IsMovedBy(candidate, old));
             Reserve(task, old, move?.Target);
             // Before the cutover, a failed move returns the task to its source node, so reserve resources there too.
-            if (move is null || move.IsBeforeSwitch)
+            if (move is null || move.IsBeforeCutover)
                 Reserve(task, old, old.NodeId);
         }
     }
@@ -107,8 +107,8 @@ internal sealed class RetainedResources
     /// run of the cutover releases the lock without changing the phase, and accounts for the tasks itself.
     /// </summary>
     private bool IsStoppingTasks(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
-        || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
-            copy => copy is { IsActive: true, Hold.StopsTasks: true } && copy.Hold.Operation == move.Id));
+        || (move.IsBeforeCutover && _state.VolumesOn(move.Source).Any(
+            copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
         && AvailabilityGate.WithOwners(_state, task).SelectMany(entry => VolumeMounts.Of(_state, entry))

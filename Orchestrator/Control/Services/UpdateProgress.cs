@@ -247,7 +247,7 @@ internal sealed class UpdateProgress
     };
 
     /// <summary>In Kubernetes' terms, a crash or a backup restarts a pod. Eviction or node loss deletes it.</summary>
-    private static bool IsRestartOfPod(ServiceTask task) => VolumeHolds.EvictedByHold(task)
+    private static bool IsRestartOfPod(ServiceTask task) => VolumeLocks.EvictedByLock(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>

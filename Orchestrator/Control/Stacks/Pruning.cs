@@ -128,7 +128,7 @@ public static class Pruning
         var pruned = PendingRemovals(state, revision).OfType<Service>().ToList();
         return pruned.Count > 0 && (OneShots.RunningIn(state, revision.Stack).Count > 0
             || pruned.SelectMany(service => state.TasksOf(service.Id).Values)
-                .Any(task => VolumeHolds.RestoredBy(state, task) is not null));
+                .Any(task => VolumeLocks.RestoredBy(state, task) is not null));
     }
 
     private static IEnumerable<Change> Remove(ReconcileContext context, List<Service> services) =>

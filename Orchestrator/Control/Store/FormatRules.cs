@@ -69,9 +69,9 @@ public static class FormatRules
     internal static int OfVolume(Volume volume) => volume switch
     {
         { IsTombstone: true } => Formats.Version05,
-        { Hold: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => Formats.DataSafety,
-        { Hold.IsLoading: true } => Formats.DataSafety,
-        { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Formats.Pods,
+        { Lock: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => Formats.DataSafety,
+        { Lock.IsLoading: true } => Formats.DataSafety,
+        { Lock: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Formats.Pods,
         _ => Formats.Volumes,
     };
 

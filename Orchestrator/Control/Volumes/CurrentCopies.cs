@@ -59,8 +59,8 @@ public static class CurrentCopies
 
     private static string RefusalFor(StateSnapshot state, Volume copy)
     {
-        if (copy.Hold is { StopsTasks: true } or { IsLoading: true }) // locked by an operation, such as a move
-            return $"{VolumeHolds.ReasonOf(copy)}: try again when that has finished";
+        if (copy.Lock is { StopsTasks: true } or { IsLoading: true }) // locked by an operation, such as a move
+            return $"{VolumeLocks.ReasonOf(copy)}: try again when that has finished";
         var inventory = state.Node(copy.NodeId)?.Description.Volumes;
         var (reference, found) = (VolumeReference.To(copy), inventory?.Find(copy.EngineName));
         if (reference.IsSuperseded(found))

@@ -12,17 +12,17 @@ public static class DumpLoads
 {
     /// <summary>Performs the cutover, including the replicas' bindings (slots). The earlier copy keeps its generation,
     /// so that a failed load does not make it look newer.</summary>
-    /// <param name="target">from <see cref="VolumeSwitch.Begin"/></param>
+    /// <param name="target">from <see cref="VolumeCutover.Begin"/></param>
     /// <param name="earlier">null if the volume has no copy yet</param>
     /// <param name="isCreated">false if the first task creates the target in the engine</param>
     internal static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
     {
-        var hold = target.Hold! with { IsLoading = true };
-        var loading = VolumeSwitch.Complete(draft, target, earlier is null ? [] : [earlier]);
-        draft.Put(loading with { Hold = hold, IsCreated = isCreated, IsLabelled = isCreated });
+        var hold = target.Lock! with { IsLoading = true };
+        var loading = VolumeCutover.Complete(draft, target, earlier is null ? [] : [earlier]);
+        draft.Put(loading with { Lock = hold, IsCreated = isCreated, IsLabelled = isCreated });
         if (earlier is not null)
             draft.PutKeepingGeneration(
-                earlier with { IsStale = true, Slots = [], Hold = hold, StoredGeneration = earlier.Generation });
+                earlier with { IsStale = true, Slots = [], Lock = hold, StoredGeneration = earlier.Generation });
     }
 
     /// <summary>Makes the cutover final, and ends the isolation of the tasks that wait for no other dump.</summary>
@@ -40,9 +40,9 @@ public static class DumpLoads
     /// <returns>changes to commit in one transaction with the volume changes in the draft</returns>
     internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
     {
-        VolumeHolds.Release(draft, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
+        VolumeLocks.Release(draft, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
         if (EarlierCopyOf(draft, loading) is { } earlier)
-            draft.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Hold = null });
+            draft.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Lock = null });
         return EvictIsolated(state, [loading], now);
     }
 
@@ -58,15 +58,15 @@ public static class DumpLoads
         foreach (var copy in loading)
         {
             draft.PutKeepingGeneration(
-                copy with { IsStale = true, IsIncomplete = true, Slots = [], Hold = null, StoredGeneration = 1 });
+                copy with { IsStale = true, IsIncomplete = true, Slots = [], Lock = null, StoredGeneration = 1 });
             if (EarlierCopyOf(draft, copy) is { } earlier)
                 draft.PutKeepingGeneration(
-                    earlier with { IsStale = false, Slots = copy.Slots, Hold = null, StoredGeneration = 1 });
+                    earlier with { IsStale = false, Slots = copy.Slots, Lock = null, StoredGeneration = 1 });
         }
         return draft.Changes.Concat(EvictIsolated(state, loading, now));
     }
 
-    public static bool IsLoading(Volume copy) => copy is { IsActive: true, Hold.IsLoading: true };
+    public static bool IsLoading(Volume copy) => copy is { IsActive: true, Lock.IsLoading: true };
 
     /// <summary>Whether the task runs without its host ports while it is isolated. This is possible only for a
     /// container, because a host process binds its ports itself.</summary>
@@ -75,7 +75,7 @@ public static class DumpLoads
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
-        VolumeHolds.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.KeepsSlot(task));
+        VolumeLocks.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.KeepsSlot(task));
 
     /// <summary>Isolation only stops traffic, so jobs, read-only users and dependent services must wait.</summary>
     /// <returns>the copy whose load the task waits for, or null</returns>
@@ -110,7 +110,7 @@ public static class DumpLoads
         // These version checks serialize concurrent loads, so that neither leaves ending the isolation to the other.
         foreach (var other in others)
             yield return Change.Require(other);
-        var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
+        var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
             yield return Change.Update(HasWithheldPorts(state, task)
                 ? permit.Evict(task, $"volume {loaded.DisplayName} is restored")
@@ -118,7 +118,7 @@ public static class DumpLoads
     }
 
     private static Volume? EarlierCopyOf(VolumeDraft draft, Volume loading) =>
-        draft.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Hold.IsLoading: true });
+        draft.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Lock.IsLoading: true });
 
     private static IEnumerable<Change> EvictIsolated(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
         .SelectMany(copy => IsolatedUsersOf(state, copy), (copy, task) =>

@@ -186,7 +186,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private IEnumerable<Node> UnpinnedDataNodesOf(ServiceSpec spec)
     {
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
-            .Any(path => path.IsWritable && MountSources.MayHoldData(path.Source));
+            .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));
         return writes && PlacementRecords.RowOf(state, spec, now) is { Pin: not { IsConfirmed: true } } row
             ? row.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
             : [];

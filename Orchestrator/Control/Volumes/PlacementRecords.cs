@@ -41,7 +41,7 @@ public static class PlacementRecords
     /// <summary>A task of a global service or job has no slot, but a PinnedNode (unrelated to the pin).</summary>
     private static bool MayHaveLeftData(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: null, Slot: >= 1 and <= MaxSlots } && VolumeMounts.HasRun(task)
-        && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData);
+        && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData);
 
     /// <summary>Records the task's node. A late report from a replaced task does not overwrite the slot.</summary>
     private static void RecordNodeOfSlot(

@@ -24,7 +24,7 @@ public sealed class SuspensionController : IController
         {
             Table.Tasks when state.Tasks.GetValueOrDefault(key.Key) is { Suspension: not null } task =>
                 task.NodeId?.Value,
-            Table.Volumes when before.Volumes.GetValueOrDefault(key.Key) is { Hold.StopsTasks: true } volume =>
+            Table.Volumes when before.Volumes.GetValueOrDefault(key.Key) is { Lock.StopsTasks: true } volume =>
                 volume.NodeId.Value,
             _ => null,
         };
@@ -48,8 +48,8 @@ public sealed class SuspensionController : IController
         var volumes = Suspensions.CopiesOf(state, task);
         // The task cannot resume if one of its volumes was replaced, or if the agent was downgraded.
         if (volumes.Length < suspension.Volumes.Length || !Suspensions.AreSupportedBy(node))
-            return StopPermit.Unconditional(state, StopCause.VolumeSwitch, now).Evict(task, suspension.Reason);
-        var locks = volumes.Select(volume => volume.Hold).OfType<VolumeHold>().Where(item => item.StopsTasks).ToArray();
+            return StopPermit.Unconditional(state, StopCause.VolumeCutover, now).Evict(task, suspension.Reason);
+        var locks = volumes.Select(volume => volume.Lock).OfType<VolumeLock>().Where(item => item.StopsTasks).ToArray();
         if (locks.Length > 0)
             return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);
         // Wait until the node has begun the suspension. Until then, the task looks ready although it may be stopping.

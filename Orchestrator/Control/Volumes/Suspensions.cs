@@ -19,14 +19,14 @@ public static class Suspensions
     /// version 0.4, are evicted instead.</summary>
     /// <param name="permit">the authorization to stop the tasks; it enforces their disruption budgets</param>
     public static ImmutableArray<Change> StopMountingTasks(
-        StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
+        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock hold, StopPermit permit, DateTimeOffset now)
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
-        foreach (var copy in copies.Select(copy => copy with { Hold = hold }))
+        foreach (var copy in copies.Select(copy => copy with { Lock = hold }))
             foreach (var mountingTask in ActiveTasksMounting(state, copy))
             {
                 if (!CanSuspend(state, mountingTask))
-                    stopped.TryAdd(mountingTask.Key, permit.Evict(mountingTask, VolumeHolds.ReasonOf(copy)!));
+                    stopped.TryAdd(mountingTask.Key, permit.Evict(mountingTask, VolumeLocks.ReasonOf(copy)!));
                 else
                     foreach (var task in WithDependents(state, mountingTask))
                         stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
@@ -36,18 +36,18 @@ public static class Suspensions
 
     /// <summary>
     /// Evicts the suspended tasks before the cutover to another copy of the volume. Once they have ended, none can
-    /// resume and change the data, so <see cref="VolumeHold.IsBroken"/> (a task resumed during the hold) is final.
+    /// resume and change the data, so <see cref="VolumeLock.IsBroken"/> (a task resumed during the hold) is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
-        var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
+        var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         var evicted =
             from copy in copies
-            where copy.Hold is { StopsTasks: true }
+            where copy.Lock is { StopsTasks: true }
             from task in ActiveTasksMounting(state, copy).Where(KeepsSlot)
-            select permit.Evict(task, VolumeHolds.ReasonOf(copy)!);
+            select permit.Evict(task, VolumeLocks.ReasonOf(copy)!);
         return [.. evicted.DistinctBy(task => task.Id).Select(Change.Update)];
     }
 
@@ -75,7 +75,7 @@ public static class Suspensions
 
     /// <summary>Excludes the tasks of jobs: Run is a job's run number, and 0 for all other tasks.</summary>
     private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) =>
-        VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
+        VolumeLocks.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
     /// <summary>The task and its sharers: tasks that use its network or volumes, and lose them if it stops.</summary>
     private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>
@@ -97,9 +97,9 @@ public static class Suspensions
             suspension = new Suspension
             {
                 Number = (task.Status.Suspension?.Number ?? 0) + 1,
-                Reason = VolumeHolds.ReasonOf(copy)!,
+                Reason = VolumeLocks.ReasonOf(copy)!,
                 At = now,
-                Limit = copy.Hold!.MaxDowntime < Lease ? copy.Hold.MaxDowntime.Value : Lease,
+                Limit = copy.Lock!.MaxDowntime < Lease ? copy.Lock.MaxDowntime.Value : Lease,
             };
         return permit.Suspend(task, suspension with { Volumes = [.. suspension.Volumes.Union([copy.EngineName])] });
     }

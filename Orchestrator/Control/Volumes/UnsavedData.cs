@@ -10,5 +10,5 @@ public static class UnsavedData
 
     /// <returns>empty if no task that mounts this volume has such data</returns>
     public static string WarningOf(StateSnapshot state, Volume volume) =>
-        string.Join("; ", VolumeHolds.UsersOf(state, volume).SelectMany(task => WarningsOf(state, task)).Distinct());
+        string.Join("; ", VolumeLocks.UsersOf(state, volume).SelectMany(task => WarningsOf(state, task)).Distinct());
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Volumes;
 /// Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.
 /// Each record describes one copy of a named volume: its data on one node. Tasks may mount only an active copy. A stale
 /// copy has been replaced by a reset or a failover, but its data is kept. This controller also releases a copy's lock
-/// (<see cref="Volume.Hold"/>) when the backup, restore or move that took the lock has ended.
+/// (<see cref="Volume.Lock"/>) when the backup, restore or move that took the lock has ended.
 /// </summary>
 public sealed class VolumeController : IController
 {
@@ -63,7 +63,7 @@ public sealed class VolumeController : IController
             _ => null,
         }).OfType<string>();
         if (keys.Any(key => key.Table is Table.VolumeMoves or Table.BackupRuns))
-            changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeHolds.IsAbandoned(state, volume))
+            changed = changed.Concat(state.Volumes.Values.Where(volume => VolumeLocks.IsAbandoned(state, volume))
                 .Select(volume => volume.NodeId.Value));
         // The changed node may now have the disk of a node that is down or removed, so those nodes are checked too.
         return keys.Any(key => key.Table == Table.Nodes)
@@ -89,19 +89,19 @@ public sealed class VolumeController : IController
     {
         if (volume.IsTombstone)
             Tombstones.DeleteIfObsolete(draft, volume, node);
-        else if (!VolumeHolds.IsAbandoned(state, volume))
+        else if (!VolumeLocks.IsAbandoned(state, volume))
             ReconcileWithNode(state, draft, volume, node);
-        else if (volume.Hold?.Table == Table.VolumeMoves)
-            VolumeHolds.ReleaseAndKeep(draft, volume); // even a partial copy may be all that is left of the data
+        else if (volume.Lock?.Table == Table.VolumeMoves)
+            VolumeLocks.ReleaseAndKeep(draft, volume); // even a partial copy may be all that is left of the data
         else
-            VolumeHolds.Release(draft, volume);
+            VolumeLocks.Release(draft, volume);
     }
 
     /// <summary>Rejoins are checked before deletions: a host with a new node ID still has its data.</summary>
     private static void ReconcileWithNode(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
         var isNodeLost = node is null or { IsDown: true };
-        if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
+        if (isNodeLost && volume.Lock?.Table == Table.BackupRuns)
             return; // a volume restore is about to replace the copy, or may have to return to it
         if (isNodeLost && FindRejoinedNode(state, draft, volume) is { } rejoined)
         {
@@ -121,7 +121,7 @@ public sealed class VolumeController : IController
     /// copy the record is kept: it marks a <c>volume reset</c>, and the engine's disk may only be unmounted.</summary>
     private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeDraft draft, Volume volume)
     {
-        if (volume is not { IsStale: true, Hold: null, Removal.Length: 0 }
+        if (volume is not { IsStale: true, Lock: null, Removal.Length: 0 }
             || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node))
             return false;
         var users = new VolumeUsers(state);

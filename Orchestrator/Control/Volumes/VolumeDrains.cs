@@ -23,7 +23,7 @@ internal static class VolumeDrains
 
     private static bool ReplacesTaskEvictedForVolume(StateSnapshot state, Node node, ServiceTask task) =>
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
-        && VolumeHolds.EvictedByHold(old);
+        && VolumeLocks.EvictedByLock(old);
 
     /// <summary>False with <c>--volume-failover</c>: such a volume is a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>

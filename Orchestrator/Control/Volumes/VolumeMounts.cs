@@ -47,7 +47,7 @@ public static class VolumeMounts
     public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
 
     /// <summary>A writable mount other than a named local volume or scratch space, such as a bind mount.</summary>
-    public static bool MayHoldUntrackedData(Mount mount) =>
+    public static bool MayContainUntrackedData(Mount mount) =>
         mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount) && !mount.IsScratch();
 
     public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot") || Uses(mount, ".Task.Ordinal");

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Decides which volumes are <see cref="InUse"/>, and so must not be deleted. Pure.</summary>
 /// <remarks>A copy is the data of a local volume on one node, and has a record in the cluster state. Tasks use only
 /// active copies. A bound copy is the only active one, like a bound PersistentVolume. A copy becomes stale when another
-/// one replaces it, and is locked (Hold) during a backup, restore or move. A slot is a replica's number.</remarks>
+/// one replaces it, and is locked (Lock) during a backup, restore or move. A slot is a replica's number.</remarks>
 public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
     private readonly Dictionary<NodeId, ILookup<string, Service>> _byNode = [];
@@ -42,7 +42,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     /// <returns>why the copy must not be deleted; null if it may be deleted</returns>
     public string? RefusalFor(Volume copy)
     {
-        if (VolumeHolds.ReasonOf(copy) is { } hold)
+        if (VolumeLocks.ReasonOf(copy) is { } hold)
             return $"{hold}: wait until that has finished, or cancel it";
         if (copy is { IsStale: true, IsIncomplete: false }) // an incomplete copy has no usable data
             return RefusalForInactive(copy.Name, mayBeNewerThanState: false);
@@ -59,7 +59,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         if (PendingReports.IsAwaited(node))
             return PendingReports.WaitMessage(node);
         var stored = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
-        var isActiveOrLocked = stored is { IsActive: true } or { Hold: not null };
+        var isActiveOrLocked = stored is { IsActive: true } or { Lock: not null };
         return isActiveOrLocked ? RefusalFor(stored!) : RefusalByName(node, engineName, stored);
     }
 

@@ -20,8 +20,8 @@ public static class VolumeProgress
                 ApplyStatus(state, draft, task, mount, neverCreated);
         // A backup, restore or move locks a volume and stops its tasks. The lock is broken if one of them resumes.
         foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
-            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } locked)
-                draft.Put(locked with { Hold = hold with { IsBroken = true } });
+            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Lock: { StopsTasks: true, IsBroken: false } hold } locked)
+                draft.Put(locked with { Lock = hold with { IsBroken = true } });
         return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now));
     }
 

@@ -127,7 +127,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         _table.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta,
-            Hold = existing?.Hold,
+            Lock = existing?.Lock,
             Slots = [.. copy.Slots.Union(inheritedSlots)],
             Warning = conflicting.Length == 0
                 ? ""
@@ -151,9 +151,9 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// <returns>the slots that the copy takes over</returns>
     private ImmutableArray<string> Supersede(Volume row, Volume copy)
     {
-        var mountingTasks = VolumeHolds.UsersOf(state, row);
+        var mountingTasks = VolumeLocks.UsersOf(state, row);
         // Only some replicas have failed over to a copy with different data, so the row keeps its other slots.
-        if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.Lineage != copy.Lineage)
+        if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.DataId != copy.DataId)
         {
             Evict(mountingTasks.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
             _table.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });

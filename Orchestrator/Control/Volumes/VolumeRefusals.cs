@@ -22,9 +22,9 @@ public static class VolumeRefusals
     }
 
     /// <summary>Throws if a move, backup or restore has locked the volume on any of its nodes.</summary>
-    public static void RequireNoHold(IEnumerable<Volume> copies)
+    public static void RequireUnlocked(IEnumerable<Volume> copies)
     {
-        if (copies.Select(VolumeHolds.ReasonOf).FirstOrDefault(text => text is not null) is { } text)
+        if (copies.Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null) is { } text)
             throw StorageException.InUse($"{text}: wait until that has finished, or cancel it");
     }
 }

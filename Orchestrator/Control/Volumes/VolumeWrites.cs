@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Volumes;
 /// Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per request. A copy is a
 /// volume's data on one node. It is active while tasks may mount it, and stale once replaced. A bound copy pins all the
 /// volume's tasks to its node, like a local PersistentVolume. Other active copies pin only the replicas in their
-/// <c>Slots</c>. A move, backup or restore locks a copy through <see cref="Volume.Hold"/>. A copy is incomplete until
+/// <c>Slots</c>. A move, backup or restore locks a copy through <see cref="Volume.Lock"/>. A copy is incomplete until
 /// the move or restore has finished writing it.
 /// </summary>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
@@ -48,7 +48,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
-        VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
+        VolumeRefusals.RequireUnlocked(_draft.CopiesOf(name));
         // A volume that was created by hand has no record yet, but tasks wait for it too, so record it as stale.
         if (_draft.CopiesOf(name).Count == 0)
             foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
@@ -64,7 +64,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <param name="chosen">engine name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
-        VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
+        VolumeRefusals.RequireUnlocked(_draft.CopiesOf(name));
         var target = RequireTarget(node, chosen);
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         // The target pins all tasks, unless the active copies belong to individual replicas.
@@ -86,7 +86,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         : !onlyStale || (copy.IsStale && !IsLeftoverIncomplete(copy));
 
     /// <summary>An incomplete copy that is no longer locked by the move or restore that was writing it.</summary>
-    private static bool IsLeftoverIncomplete(Volume copy) => copy is { IsIncomplete: true, Hold: null };
+    private static bool IsLeftoverIncomplete(Volume copy) => copy is { IsIncomplete: true, Lock: null };
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
 

@@ -27,11 +27,11 @@ public static class MountSources
     }
 
     /// <summary>False for sockets and the host's time zone, which are commonly mounted without <c>ro</c>.</summary>
-    public static bool MayHoldData(string source) =>
+    public static bool MayContainData(string source) =>
         !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
 
     /// <summary>A volume's name, or a normalized path that may hold a service's own data.</summary>
-    public static bool IsData(string source) => MayHoldData(source) && !IsSystemPath(source);
+    public static bool IsData(string source) => MayContainData(source) && !IsSystemPath(source);
 
     /// <summary>Whether a normalized path is a system path, which every host has.</summary>
     public static bool IsSystemPath(string source) =>

@@ -26,7 +26,7 @@ internal static class SoleManager
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
         // A volume that was still being filled at backup time may have the current data now, so its lock is removed.
-        var volumes = VolumeHolds.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
+        var volumes = VolumeLocks.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [
             .. nodes.Select(node => state.Node(node.Id) is null ? Change.Create(node) : Change.Update(node)),

@@ -42,7 +42,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private static Problem? OfUnplacedGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
-            || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeHolds.EvictedByHold(task)))
+            || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeLocks.EvictedByLock(task)))
             return null;
         var finding = new Finding(Severity.Warn, Check, $"service {NameOf(service)} runs on no node",
             "no available node meets its requirements", Explain(service));
@@ -77,7 +77,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         var expected = service.Spec.Mode.Kind == ModeKind.Replicated ? (int)state.ReplicasOf(service) : slots.Count;
         var stuck = slots.Where(slot => !slot.Any(IsReady)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
         var lacksTasks = slots.Count < expected && now - service.Meta.UpdatedAt >= StartLimit
-            && !state.TasksOf(service.Id).Values.Any(VolumeHolds.EvictedByHold);
+            && !state.TasksOf(service.Id).Values.Any(VolumeLocks.EvictedByLock);
         if (ready >= expected || (stuck is null && !lacksTasks))
             return null;
         return new(Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
@@ -115,11 +115,11 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>A backup, restore or move locks the volume, and reports its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
-        task.Suspension is not null || task.IsIsolated || VolumeHolds.EvictedByHold(task)
-        || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeLocked(task));
+        task.Suspension is not null || task.IsIsolated || VolumeLocks.EvictedByLock(task)
+        || (state.IsUnplaced(task) && VolumeLocks.Interrupts(state, task) && IsAnyVolumeLocked(task));
 
     private bool IsAnyVolumeLocked(ServiceTask task) =>
-        state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(copy => copy.Hold is not null);
+        state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(copy => copy.Lock is not null);
 
     private string? CrashLoopOf(ServiceTask task)
     {

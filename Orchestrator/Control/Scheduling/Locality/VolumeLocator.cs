@@ -118,7 +118,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             : DependentNodes[task.ServiceId]);
         if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
             return;
-        if (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData) || HasStatefulDependent(task.ServiceId))
+        if (spec.Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData) || HasStatefulDependent(task.ServiceId))
             preferred.Add(lastNode);
     }
 
@@ -135,7 +135,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         var mounts = VolumeMounts.Of(state, task);
         if ((LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts)) is { } locked)
-            return Blocked(locked.Name, VolumeHolds.ReasonOf(locked));
+            return Blocked(locked.Name, VolumeLocks.ReasonOf(locked));
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount)
                 && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task)) is { } reason)
@@ -149,7 +149,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         foreach (var mount in mounts)
             foreach (var copy in _draft.CopiesOf(mount.Name))
-                if (copy is { IsActive: true, Hold.StopsTasks: true } && MayUse(task, copy))
+                if (copy is { IsActive: true, Lock.StopsTasks: true } && MayUse(task, copy))
                     return copy;
         return null;
     }
@@ -236,7 +236,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
     private Volume FailoverCopy(ServiceTask task, string name, Node node) =>
         _draft.CopiesOf(name)
-            .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Hold: null })
+            .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Lock: null })
             .MaxBy(copy => copy.Meta.CreatedAt) is { } stale
             ? stale with
             {

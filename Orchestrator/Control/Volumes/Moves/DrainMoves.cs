@@ -39,9 +39,9 @@ public static class DrainMoves
             || MoveRecords.AllIn(state).Any(move => !move.IsFinished && move.Source == node.Id))
             return [];
         // Skip volumes that another backup, restore or move has locked.
-        var group = Remaining(state, node).Where(copy => copy.Hold is null)
+        var group = Remaining(state, node).Where(copy => copy.Lock is null)
             .Select(copy => new MoveGroup(state, [copy], now))
-            .FirstOrDefault(next => next.Copies.All(copy => copy.Hold is null) && !AwaitsStandbys(state, next));
+            .FirstOrDefault(next => next.Copies.All(copy => copy.Lock is null) && !AwaitsStandbys(state, next));
         return group is null ? [] : Start(state, node, group, id, now);
     }
 
@@ -77,7 +77,7 @@ public static class DrainMoves
             && state.Node(id) is { IsDown: false } node && UsersOf(Remaining(state, node)).Contains(standby);
 
         IEnumerable<ServiceTask> UsersOf(IEnumerable<Volume> copies) =>
-            copies.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
+            copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy));
     }
 
     private static IEnumerable<VolumeMove> FailuresOf(StateSnapshot state, Node node) =>

@@ -96,8 +96,8 @@ public sealed class MoveGroup
                 return $"node {name} has a copy of volume {copy.DisplayName} of its own: see swarmnet volume ls"
                     + Namespaces.Flag(copy.Namespace);
             // Simulates a completed cutover, with a placeholder for the move's lock.
-            var moveLock = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
-            VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, moveLock), [copy]);
+            var moveLock = new VolumeLock { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
+            VolumeCutover.Complete(draft, VolumeCutover.Begin(draft, copy.Name, target, moveLock), [copy]);
         }
         return PlacementProblem(After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
     }
@@ -165,11 +165,11 @@ public sealed class MoveGroup
         _state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]);
 
     private IEnumerable<ServiceTask> RunningTasks() =>
-        _copies.SelectMany(copy => VolumeHolds.UsersOf(_state, copy)).DistinctBy(task => task.Id);
+        _copies.SelectMany(copy => VolumeLocks.UsersOf(_state, copy)).DistinctBy(task => task.Id);
 
     /// <summary>The tasks that mount the copy, and a trial task for each slot with data, even if scaled down.</summary>
     private IEnumerable<ServiceTask> UsersOf(Volume copy) => _users.UsersOf(copy)
-        .Concat(VolumeHolds.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
+        .Concat(VolumeLocks.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
         .Concat(
             from slot in copy.Slots
             let dot = slot.LastIndexOf('.')

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Finds and creates the stored records of volume moves between nodes. A copy is a named volume's data on one
-/// node. A move locks its source and target copies with a <see cref="VolumeHold"/>. Pure.</summary>
+/// node. A move locks its source and target copies with a <see cref="VolumeLock"/>. Pure.</summary>
 public static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
@@ -26,19 +26,19 @@ public static class MoveRecords
     {
         move = move with { Target = target.Id, TargetName = target.Description.Hostname };
         var draft = new VolumeDraft(state, move.Meta.CreatedAt);
-        VolumeHolds.Hold(draft, group.Copies, HoldOf(move));
+        VolumeLocks.Lock(draft, group.Copies, LockOf(move));
         foreach (var name in move.Volumes)
-            VolumeSwitch.Begin(draft, name, target, HoldOf(move));
+            VolumeCutover.Begin(draft, name, target, LockOf(move));
         return [Change.Create(move), .. draft.Changes];
     }
 
-    public static VolumeHold HoldOf(VolumeMove move) =>
+    public static VolumeLock LockOf(VolumeMove move) =>
         new() { Table = Table.VolumeMoves, Operation = move.Id, Reason = $"being moved to node {move.TargetName}" };
 
     /// <summary>The copies that the move has locked on the node, in the order of the move's volumes.</summary>
     public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
     [
         .. move.Volumes.SelectMany(name => state.Volumes.StartingWith($"{name}/{node?.Value}/"))
-            .Select(row => row.Value).Where(copy => copy.Hold?.Operation == move.Id),
+            .Select(row => row.Value).Where(copy => copy.Lock?.Operation == move.Id),
     ];
 }

@@ -19,7 +19,7 @@ public static class MoveRequests
         if (copy.NodeId == target.Id)
             throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
-        VolumeRefusals.RequireNoHold(group.Copies);
+        VolumeRefusals.RequireUnlocked(group.Copies);
         return (group.SourceProblem() ?? group.TargetProblem(target)) is { } reason
             ? throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}")
             : MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
@@ -31,7 +31,7 @@ public static class MoveRequests
             .Where(move => source is null || source.Id == move.Source).ToArray() switch
         {
             [] => throw StorageException.Missing($"volume {EngineNames.DisplayName(name)} is not being moved"),
-            [{ IsBeforeSwitch: false } move] => throw StorageException.Conflict(
+            [{ IsBeforeCutover: false } move] => throw StorageException.Conflict(
                 $"volume {EngineNames.DisplayName(name)} is already on node {move.TargetName}: move it back instead"),
             [var move] => [Change.Update(move with { Meta = move.Meta.Touched(now), IsCancelRequested = true })],
             _ => throw StorageException.Conflict(

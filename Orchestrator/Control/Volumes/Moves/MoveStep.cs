@@ -11,7 +11,7 @@ public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComman
 /// The state machine of a volume move. As in live migration, data is copied in passes while the tasks run (Copying,
 /// Waiting). Then the tasks stop (Stopping), and a final pass copies the rest (Finishing). After the cutover, the tasks
 /// start on the target (Starting). An interruption returns to Preparing. A copy is a volume's data on one node. The
-/// source and target copies are locked (<see cref="VolumeHold"/>) meanwhile. Pure; one instance for each decision.
+/// source and target copies are locked (<see cref="VolumeLock"/>) meanwhile. Pure; one instance for each decision.
 /// </summary>
 /// <param name="transfer">null if this leader has no streams for the move</param>
 public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
@@ -51,7 +51,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     public MoveDecision Decide()
     {
-        if (!move.IsBeforeSwitch)
+        if (!move.IsBeforeCutover)
             return AfterCutover();
         if (move.IsCancelRequested || IsDrainCancelled())
             return End(VolumeMovePhase.Cancelled, "");
@@ -62,7 +62,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return transfer.IsFatal ? Fail(error) : Interrupt(error);
         if (Array.Find(Nodes, node => node.IsDown) is { } down)
             return Interrupt($"node {down.Description.Hostname} is down");
-        if (Sources.Any(copy => copy.Hold!.IsBroken)) // the node resumed a stopped task, so the data may have changed
+        if (Sources.Any(copy => copy.Lock!.IsBroken)) // the node resumed a stopped task, so the data may have changed
             return Interrupt(Suspensions.ResumedError);
         return transfer is null ? OpenTransfer() : Advance(transfer);
     }
@@ -136,7 +136,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         if (ValidationError() is { } error)
             return Fail(error);
         var stop =
-            VolumeHolds.Stop(state, _volumeChanges, Sources, MoveRecords.HoldOf(move), StopCause.VolumeCopy, now);
+            VolumeLocks.Stop(state, _volumeChanges, Sources, MoveRecords.LockOf(move), StopCause.VolumeCopy, now);
         if (stop.Waiting is { } blocker)
             return Wait(idle, blocker);
         var stopping = WithPhase(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
@@ -156,7 +156,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private string? ReasonToWait()
     {
-        if (VolumeHolds.JobUsing(state, Sources) is { } job)
+        if (VolumeLocks.JobUsing(state, Sources) is { } job)
             return $"task {state.NameOf(job)} of a job is using the volume";
         return UnreadyNode() is { } node ? $"node {node.Description.Hostname} is not responding" : null;
     }
@@ -172,11 +172,11 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             : group.SourceProblem() ?? group.TargetProblem(state.Node(move.Target!.Value)!);
     }
 
-    private IEnumerable<ServiceTask> MountingTasks() => Sources.SelectMany(copy => VolumeHolds.UsersOf(state, copy));
+    private IEnumerable<ServiceTask> MountingTasks() => Sources.SelectMany(copy => VolumeLocks.UsersOf(state, copy));
 
     private MoveDecision AwaitStop()
     {
-        if (Sources.All(copy => VolumeHolds.AreUsersStopped(state, copy)))
+        if (Sources.All(copy => VolumeLocks.AreUsersStopped(state, copy)))
             return new([Update(WithPhase(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
         return FailIfStopIsLate(MountingTasks().Where(task => !Suspensions.IsStopped(task)));
     }
@@ -201,7 +201,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         if (MountingTasks().Any())
             return FailIfStopIsLate(MountingTasks());
         foreach (var (source, target) in Sources.Zip(Targets))
-            VolumeSwitch.Complete(_volumeChanges, target, [source]);
+            VolumeCutover.Complete(_volumeChanges, target, [source]);
         return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _volumeChanges.Changes]);
     }
 
@@ -234,8 +234,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)
             return MoveDecision.Nothing; // already recorded
-        if (Sources.Any(copy => copy.Hold!.StopsTasks)) // keep the lock, but let the tasks resume
-            VolumeHolds.Hold(_volumeChanges, Sources, MoveRecords.HoldOf(move));
+        if (Sources.Any(copy => copy.Lock!.StopsTasks)) // keep the lock, but let the tasks resume
+            VolumeLocks.Lock(_volumeChanges, Sources, MoveRecords.LockOf(move));
         var next = isPreparing ? move with { Message = reason } : WithPhase(VolumeMovePhase.Preparing, reason);
         return new([Update(next), .. _volumeChanges.Changes], TransferCommand.Close);
     }
@@ -249,9 +249,9 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
         foreach (var copy in Sources.Concat(Targets))
             if (keepsTargets)
-                VolumeHolds.ReleaseAndKeep(_volumeChanges, copy);
+                VolumeLocks.ReleaseAndKeep(_volumeChanges, copy);
             else
-                VolumeHolds.Release(_volumeChanges, copy);
+                VolumeLocks.Release(_volumeChanges, copy);
         if (keepsTargets)
             message += $"{(message.Length > 0 ? "; " : "")}the incomplete copy on node {move.TargetName} was kept";
         var isTargetFault = phase == VolumeMovePhase.Failed && isSourceIntact && HasTargetFailed();

@@ -13,7 +13,7 @@ public sealed record BackupReplica
     [Key(0)] public string Volume { get; init; } = "";
 
     /// <summary>For a backup: the database's lineage, which is the same whichever replica is dumped.</summary>
-    [Key(1)] public string Lineage { get; init; } = "";
+    [Key(1)] public string DataId { get; init; } = "";
 
     /// <summary>The lineages of the replicas' volumes. If a later backup finds none of them in a running replica, the
     /// database gets a new lineage.</summary>

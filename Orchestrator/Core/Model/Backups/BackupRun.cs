@@ -63,7 +63,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>A lineage ID identifies a volume's data, and changes when the volume is wiped. In a backup, only the
     /// snapshots with this ID count as the volume's data. In a restore, the volume gets this ID unless it is empty.
     /// </summary>
-    [Key(20)] public string Lineage { get; init; } = "";
+    [Key(20)] public string DataId { get; init; } = "";
 
     [Key(21)] public bool IsManual { get; init; }
 

@@ -58,7 +58,7 @@ public enum StopCause
     Restore = 19,
 
     /// <summary>A volume move or restore has taken the task out of service and now needs a new container.</summary>
-    VolumeSwitch = 20,
+    VolumeCutover = 20,
 
     /// <summary>The task's volume was replaced, so the copy that it mounts on its node is stale.</summary>
     OutdatedCopy = 21,

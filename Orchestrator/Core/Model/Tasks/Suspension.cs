@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Stops a task's containers while a backup, restore or move has reserved its volumes (<see cref="VolumeHold"/>). The
+/// Stops a task's containers while a backup, restore or move has reserved its volumes (<see cref="VolumeLock"/>). The
 /// task keeps its state, its resources and its containers, so its node can resume it without a manager.
 /// </summary>
 [MessagePackObject]

@@ -47,12 +47,12 @@ public sealed record Volume : IStoreObject, INamespaced
     [Key(12)] public string Warning { get; init; } = "";
 
     /// <summary>The lock of an operation such as a move; null if the copy is not locked.</summary>
-    [Key(13)] public VolumeHold? Hold { get; init; }
+    [Key(13)] public VolumeLock? Lock { get; init; }
 
     /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
     [Key(14)] public bool IsIncomplete { get; init; }
 
-    /// <summary>The <see cref="Lineage"/> of the copy that a move or a restore replaced with this one.</summary>
+    /// <summary>The <see cref="DataId"/> of the copy that a move or a restore replaced with this one.</summary>
     [Key(15)] public string Origin { get; init; } = "";
 
     /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
@@ -69,7 +69,7 @@ public sealed record Volume : IStoreObject, INamespaced
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
     /// <summary>The data's ID. A move keeps it; it changes when the volume starts over, as after a reset.</summary>
-    public string Lineage => Origin.Length > 0 ? Origin : Id;
+    public string DataId => Origin.Length > 0 ? Origin : Id;
 
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
 

@@ -63,7 +63,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
     public bool IsFinished => Phase >= VolumeMovePhase.Completed;
 
     /// <summary>The source node still has the authoritative data, and the move can be cancelled.</summary>
-    public bool IsBeforeSwitch => Phase < VolumeMovePhase.Starting;
+    public bool IsBeforeCutover => Phase < VolumeMovePhase.Starting;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }

@@ -184,7 +184,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             if (result.Error.Length > 0)
                 throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
             // Relates each snapshot to the volume's current data, and to the cluster that took it.
-            var lineage = new VolumeLineage(state, new BackupCatalog(state), ns, name, result.Snapshots);
+            var lineage = new SnapshotAcceptance(state, new BackupCatalog(state), ns, name, result.Snapshots);
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list =
                 [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))];

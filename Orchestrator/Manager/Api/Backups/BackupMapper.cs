@@ -88,12 +88,12 @@ internal static class BackupMapper
     };
 
     /// <param name="lineage">identifies the snapshots that were taken after the volume's data was replaced</param>
-    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, BackupOwners owners, VolumeLineage lineage) => new()
+    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, BackupOwners owners, SnapshotAcceptance lineage) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
         OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
         BeforeRestore = SnapshotNames.IsSafetySnapshot(snapshot) ? true : null,
         Replaced = lineage.IsReplaced(snapshot) || lineage.IsEmptied(snapshot),
-        Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.PartnersOf(snapshot)],
+        Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.SiblingsOf(snapshot)],
     };
 }

@@ -21,7 +21,7 @@ internal static class CommandAuthorization
         if (manager.Caller.Has(new(Verb.Update, "service-image"))) // this permission skips all checks of privileges
             return [BackupSettings.AnyAccess];
         var tasks = state.Volumes.Values.Where(volume => SlotTemplates.Matches(pattern, volume.DisplayName))
-            .SelectMany(volume => VolumeHolds.UsersOf(state, volume)).ToArray();
+            .SelectMany(volume => VolumeLocks.UsersOf(state, volume)).ToArray();
         foreach (var task in tasks)
             ServicePrivileges.RequireTaskAccess(manager, state, task);
         // A deployment sets the backup policy before there are tasks, so the services are checked too.

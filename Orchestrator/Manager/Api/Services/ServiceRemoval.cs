@@ -16,9 +16,9 @@ internal static class ServiceRemoval
     {
         var service = Lookups.Service(state, name);
         foreach (var task in state.TasksOf(service.Id).Values)
-            if (VolumeHolds.RestoredBy(state, task) is { } copy)
+            if (VolumeLocks.RestoredBy(state, task) is { } copy)
                 throw ApiException.Conflict(
-                    $"{VolumeHolds.ReasonOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
+                    $"{VolumeLocks.ReasonOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
                     + "wait, or cancel the restore with swarmnet volume backup --cancel "
                     + EngineNames.Arguments(copy.Name), ErrorCodes.InUse);
         var names = new InUse(state).ServicesOf(service).Where(user => !IsStackRemoval(service, name, user))

@@ -31,7 +31,7 @@ internal static class TwoWriterWarnings
         && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null;
 
     /// <summary>A source whose template has the task's ID or name is different for the replacement.</summary>
-    private static bool IsSharedData(Mount mount) => MountSources.MayHoldData(mount.Source)
+    private static bool IsSharedData(Mount mount) => MountSources.MayContainData(mount.Source)
         && !mount.Source.Contains(".Task.ID", StringComparison.Ordinal)
         && !mount.Source.Contains(".Task.Name", StringComparison.Ordinal);
 }

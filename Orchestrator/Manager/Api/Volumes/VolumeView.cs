@@ -60,7 +60,7 @@ internal sealed class VolumeView(StateSnapshot state)
         UsedBy = NamesOf(_users.UsersOf(volume)),
         FailsOver = NamesOf(_users.UsersOf(volume).Where(
             task => task.PinnedNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
-        Operation = volume.Hold?.Reason, // the operation that has locked the copy, such as a move
+        Operation = volume.Lock?.Reason, // the operation that has locked the copy, such as a move
         CreatedAt = volume.Meta.CreatedAt,
         Warning = Wire.OrNull(volume.Warning),
         Advice = volume.IsActive ? AdviceFor(volume) : null,

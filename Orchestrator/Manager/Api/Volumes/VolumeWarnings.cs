@@ -64,8 +64,8 @@ internal static class VolumeWarnings
     }
 
     private static IEnumerable<string> OfScalingDown(StateSnapshot state, Service service) =>
-        state.TasksOf(service.Id).Values.Select(task => VolumeHolds.RestoredBy(state, task)).OfType<Volume>()
-            .Select(copy => $"{VolumeHolds.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
+        state.TasksOf(service.Id).Values.Select(task => VolumeLocks.RestoredBy(state, task)).OfType<Volume>()
+            .Select(copy => $"{VolumeLocks.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
                 + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
 
     /// <returns>where the volume exists with other driver options than the mount's, as "on node X"; or null</returns>

@@ -27,7 +27,7 @@ internal static class VolumeIdentities
                where copy.Removal.Length == 0 // no removal is pending
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault())
-               where copy.Hold is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
+               where copy.Lock is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
                select new VolumeIdentityUpdate
                {
                    Volume = VolumeReference.To(copy),
@@ -69,7 +69,7 @@ internal static class VolumeIdentities
         if (state.Format < Formats.Version05 || !copy.IsStale || copy.IsIncomplete)
             return null;
         var successor = CopiesOf(state, copy.Name)
-            .Where(storedCopy => storedCopy is { IsActive: true, Hold: not { IsLoading: true } }
+            .Where(storedCopy => storedCopy is { IsActive: true, Lock: not { IsLoading: true } }
                 && storedCopy.Generation > copy.Generation)
             .MinBy(storedCopy => storedCopy.Generation);
         return successor is null ? null : VolumeSuccessor.Of(Signed(state, VolumeIdentity.Of(successor)));

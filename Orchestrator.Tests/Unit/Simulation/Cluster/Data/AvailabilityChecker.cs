@@ -136,8 +136,8 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
 
         public IEnumerable<string> Volumes => Specs.VolumesOf(After.SpecOf(Task), Task.Slot);
 
-        public IEnumerable<VolumeHold> Holds => After.VolumesOn(Node.Id)
-            .Where(copy => Volumes.Contains(copy.Name) && copy.Hold is { StopsTasks: true }).Select(copy => copy.Hold!);
+        public IEnumerable<VolumeLock> Holds => After.VolumesOn(Node.Id)
+            .Where(copy => Volumes.Contains(copy.Name) && copy.Lock is { StopsTasks: true }).Select(copy => copy.Lock!);
 
         /// <summary>A decision cannot know of a later failure, but it must conflict with a later voluntary stop.</summary>
         public HashSet<TaskSlot> ReadyPlacesOf(Service service) =>

@@ -62,7 +62,7 @@ internal sealed class EffectObserver(DataScenario scenario)
         var cluster = scenario.Cluster;
         foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes))
             cluster.Trace(() => $"copy {copy.Key}: {(copy.IsStale ? "stale" : "current")}, id {copy.Id}, "
-                + $"generation {copy.Generation} {copy.Hold?.Reason} {copy.Removal} {copy.Warning}");
+                + $"generation {copy.Generation} {copy.Lock?.Reason} {copy.Removal} {copy.Warning}");
         foreach (var copy in StateChanges.Deleted(before.Volumes, after.Volumes))
             cluster.Trace(() => $"copy {copy.Key} is forgotten");
         foreach (var run in StateChanges.Written(before.All(StoredKinds.BackupRuns), after.All(StoredKinds.BackupRuns)))

@@ -48,7 +48,7 @@ internal sealed class InUseChecker(DataScenario scenario)
         }
         // A service that is created during the request counts as later: it gets a new volume.
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
-            if (old is { IsActive: true, Hold: not { IsLoading: true } } && copy.Removal.Length > 0) // a load is provisional
+            if (old is { IsActive: true, Lock: not { IsLoading: true } } && copy.Removal.Length > 0) // a load is provisional
                 RequireUnused($"volume {copy.Name}", spec => Specs.VolumesOf(spec).Contains(copy.Name)
                     && _decidedOn[copy.Removal].In(spec.Namespace).ServiceNamed(spec.Name) is not null);
     }

@@ -5,17 +5,17 @@ namespace Orchestrator.Control.Volumes;
 
 /// <param name="Changes">to be committed together with the changes in the <see cref="VolumeDraft"/></param>
 /// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed; otherwise null</param>
-internal sealed record HoldStopResult(ImmutableArray<Change> Changes, string? Waiting);
+internal sealed record LockStopResult(ImmutableArray<Change> Changes, string? Waiting);
 
-/// <summary>Locks volume copies for a backup, restore or move, by setting <see cref="Volume.Hold"/>. A copy is one
+/// <summary>Locks volume copies for a backup, restore or move, by setting <see cref="Volume.Lock"/>. A copy is one
 /// node's instance of a named volume, like a local PersistentVolume. Placing a task also updates the copy's record, so
 /// a concurrent placement and lock conflict. A lock can stop a task by evicting it, or by suspending it, which keeps
 /// its containers. Pure.</summary>
-public static class VolumeHolds
+public static class VolumeLocks
 {
     /// <returns>why no other operation may use the copy; null if it is not locked</returns>
     public static string? ReasonOf(Volume copy) =>
-        copy.Hold is { } hold ? $"volume {copy.DisplayName} is {hold.Reason}" : null;
+        copy.Lock is { } hold ? $"volume {copy.DisplayName} is {hold.Reason}" : null;
 
     /// <summary>Tasks that may have the copy open, including those that share the volumes of such a task.</summary>
     public static IEnumerable<ServiceTask> UsersOf(StateSnapshot state, Volume copy) => copy.IsActive
@@ -39,7 +39,7 @@ public static class VolumeHolds
             || state.Node(node) is not { IsDown: false })
             return null;
         foreach (var copy in state.VolumesOn(node))
-            if (copy is { IsActive: true, Hold: { Table: Table.BackupRuns } hold }
+            if (copy is { IsActive: true, Lock: { Table: Table.BackupRuns } hold }
                 && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true }
                 && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
                 return copy;
@@ -47,16 +47,16 @@ public static class VolumeHolds
     }
 
     /// <summary>Locks the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
-    internal static void Hold(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
+    internal static void Lock(VolumeDraft draft, IEnumerable<Volume> copies, VolumeLock hold)
     {
         foreach (var copy in copies)
-            draft.Put(copy with { Hold = hold with { StopsTasks = false } });
+            draft.Put(copy with { Lock = hold with { StopsTasks = false } });
     }
 
     /// <summary>Locks the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
-    internal static HoldStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
-        VolumeHold hold, StopCause cause, DateTimeOffset now)
+    internal static LockStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
+        VolumeLock hold, StopCause cause, DateTimeOffset now)
     {
         var gate = new AvailabilityGate(state, now);
         ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];
@@ -64,34 +64,34 @@ public static class VolumeHolds
             return new([], reason);
         var stopping = hold with { StopsTasks = true };
         foreach (var copy in copies)
-            draft.Put(copy with { Hold = stopping });
+            draft.Put(copy with { Lock = stopping });
         return new(
             [.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>Whether a lock has stopped the task or its predecessor, and the replica has not recovered.</summary>
-    public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByHold(task)
+    public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByLock(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
-        || IsStartingAfterHold(state, task);
+        || IsStartingAfterLock(state, task);
 
-    private static bool IsStartingAfterHold(StateSnapshot state, ServiceTask task) =>
+    private static bool IsStartingAfterLock(StateSnapshot state, ServiceTask task) =>
         task is { Status.State: < TaskState.Running, Restart: { } restart }
-        && state.Task(restart.Replaces) is { } old && EvictedByHold(old);
+        && state.Task(restart.Replaces) is { } old && EvictedByLock(old);
 
     /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
-        copy.Hold is { StopsTasks: true, IsBroken: false }
+        copy.Lock is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
 
-    public static bool EvictedByHold(ServiceTask task) =>
-        task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
+    public static bool EvictedByLock(ServiceTask task) =>
+        task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeCutover;
 
     /// <summary>Unlocks incomplete copies after a cluster restore, so that they are neither overwritten nor deleted.
     /// Such a copy may have been completed after the cluster backup was taken, and have the current data.</summary>
     public static IEnumerable<Change> AfterRecovery(StateSnapshot state) => state.Volumes.Values
-        .Where(copy => copy is { IsIncomplete: true, Hold: not null }).Select(copy => Change.Update(copy with
+        .Where(copy => copy is { IsIncomplete: true, Lock: not null }).Select(copy => Change.Update(copy with
         {
-            Hold = null,
+            Lock = null,
             Warning = $"Docker volume {copy.EngineName} on node {copy.Hostname} was being filled when this state was "
                 + "saved. If that finished, it has the current data: select it with swarmnet volume reset "
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
@@ -100,14 +100,14 @@ public static class VolumeHolds
     /// <summary>Unlocks the copy. If it is incomplete (only partly written), it is also marked for deletion.</summary>
     internal static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {
-        Hold = null,
+        Lock = null,
         Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
     });
 
     /// <summary>Unlocks a move's copy and keeps it even if incomplete: it may be the only remaining data.</summary>
     internal static Volume ReleaseAndKeep(VolumeDraft draft, Volume copy) => draft.Put(copy with
     {
-        Hold = null,
+        Lock = null,
         Warning = !copy.IsIncomplete ? copy.Warning
             : $"Docker volume {copy.EngineName} on node {copy.Hostname} is left from an unfinished move, and may be "
                 + "partial. If the source is lost, select it with swarmnet volume reset "
@@ -115,7 +115,7 @@ public static class VolumeHolds
     });
 
     /// <summary>Whether the operation that locked the copy has finished or was deleted.</summary>
-    public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Hold is { } hold
+    public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Lock is { } hold
         && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation)
             is null or IVolumeOperation { IsFinished: true };
 

@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Backups;
 /// Snapshots from before version 0.4 are untagged. Their status is inferred from past backup runs and from the copy,
 /// which is the record of the volume on its node.
 /// </remarks>
-public sealed class VolumeLineage
+public sealed class SnapshotAcceptance
 {
     private readonly BackupOwners _owners;
     private readonly Volume? _copy;
@@ -21,7 +21,7 @@ public sealed class VolumeLineage
     private readonly HashSet<string> _emptied = [];
 
     /// <param name="snapshots">oldest first</param>
-    public VolumeLineage(
+    public SnapshotAcceptance(
         StateSnapshot state, BackupCatalog catalog, string ns, string volume,
         ImmutableArray<ResticSnapshot> snapshots)
     {
@@ -30,12 +30,12 @@ public sealed class VolumeLineage
         _succeededRuns =
         [
             .. catalog.Runs[BackupPolicy.KeyOf(ns, volume)]
-                .Where(run => run is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
+                .Where(run => run is { Phase: BackupPhase.Succeeded, DataId.Length: > 0 })
                 .OrderBy(run => run.PhaseStartedAt),
         ];
         _replaced =
         [
-            .. snapshots.Where(s => SnapshotNames.ReplacedLineageOf(s) is not null).Concat(InferUntaggedReplaced())
+            .. snapshots.Where(s => SnapshotNames.ReplacedDataIdOf(s) is not null).Concat(InferUntaggedReplaced())
                 .Select(s => s.Id),
         ];
         MarkEmptied();
@@ -67,21 +67,21 @@ public sealed class VolumeLineage
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
     /// <summary>Restoring a replaced snapshot accepts its lineage, unless it is a safety snapshot for undo.</summary>
-    public string LineageAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageOf(
+    public string DataIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.DataIdOf(
         IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
     /// <summary>The lineage of the accepted data. If the copy has another one, the volume was replaced.</summary>
-    public string AcceptedLineage(Volume copy, BackupRepository repository)
+    public string AcceptedDataId(Volume copy, BackupRepository repository)
     {
         var last = LastAccepted;
-        if (last is not null && SnapshotNames.HasLineage(last))
-            return SnapshotNames.LineageOf(last);
+        if (last is not null && SnapshotNames.HasDataId(last))
+            return SnapshotNames.DataIdOf(last);
         if (last is not null)
-            return HasDataOfUntagged(copy, last) ? copy.Lineage : SnapshotNames.LineageOf(last);
+            return HasDataOfUntagged(copy, last) ? copy.DataId : SnapshotNames.DataIdOf(last);
         // No snapshot is accepted. After a failover, a repository in a local folder lacks the earlier snapshots.
-        return _snapshots.Select(SnapshotNames.ReplacedLineageOf).LastOrDefault(lineage => lineage is not null)
-            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.Lineage
-            ?? copy.Lineage;
+        return _snapshots.Select(SnapshotNames.ReplacedDataIdOf).LastOrDefault(lineage => lineage is not null)
+            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.DataId
+            ?? copy.DataId;
     }
 
     /// <summary>Whether this cluster took it, or an ancestor: a cluster that this one was restored from.</summary>
@@ -92,9 +92,9 @@ public sealed class VolumeLineage
     private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
     {
         if (!IsFromOwnCluster(untagged)
-            || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
+            || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.DataIdOf(s) == copy.DataId))
             return false;
-        return _succeededRuns is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
+        return _succeededRuns is [.., var run] ? run.DataId == copy.DataId : copy.Meta.CreatedAt <= untagged.Time;
     }
 
     private IEnumerable<ResticSnapshot> InferUntaggedReplaced()
@@ -103,7 +103,7 @@ public sealed class VolumeLineage
         return reported.Concat(reported.Count > 0 ? UntaggedOfReplacement() : []).Concat(UntaggedAfterAccepted());
     }
 
-    private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasLineage(s));
+    private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasDataId(s));
 
     private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
         !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && ReleasedTexts.FoundReplacedVolume(run));
@@ -111,18 +111,18 @@ public sealed class VolumeLineage
     /// <summary>If the volume still holds the replacement data, every untagged snapshot since its creation is marked.
     /// The runs that reported those snapshots may have been pruned.</summary>
     private IEnumerable<ResticSnapshot> UntaggedOfReplacement() =>
-        _copy is { Origin: "" } copy && _succeededRuns[^1].Lineage != copy.Lineage
+        _copy is { Origin: "" } copy && _succeededRuns[^1].DataId != copy.DataId
             ? Untagged.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
     /// <summary>A snapshot's "replaces" tag, or a restored volume's lineage, identifies an accepted snapshot. The
     /// untagged snapshots between that one and the tagged snapshot or the restore are marked as replaced.</summary>
     private IEnumerable<ResticSnapshot> UntaggedAfterAccepted() => _snapshots
-        .DistinctBy(SnapshotNames.ReplacedLineageOf)
-        .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedLineageOf(later), later.Time))
-        .Concat(_copy is null ? [] : UntaggedBetween(_copy.Lineage, _copy.Meta.CreatedAt));
+        .DistinctBy(SnapshotNames.ReplacedDataIdOf)
+        .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedDataIdOf(later), later.Time))
+        .Concat(_copy is null ? [] : UntaggedBetween(_copy.DataId, _copy.Meta.CreatedAt));
 
     /// <param name="lineage">identifies the snapshot to start after: each untagged one has a unique lineage</param>
     private IEnumerable<ResticSnapshot> UntaggedBetween(string? lineage, DateTimeOffset end) =>
-        Untagged.SkipWhile(s => SnapshotNames.LineageOf(s) != lineage).Skip(1).Where(s => s.Time < end);
+        Untagged.SkipWhile(s => SnapshotNames.DataIdOf(s) != lineage).Skip(1).Where(s => s.Time < end);
 }

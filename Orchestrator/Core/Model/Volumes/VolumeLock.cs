@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>Locks a copy (a volume on one node) for a move, backup or restore, and so blocks other changes.</summary>
 [MessagePackObject]
-public sealed record VolumeHold
+public sealed record VolumeLock
 {
     /// <summary>The store table of the operation that owns the lock.</summary>
     [Key(0)] public required Table Table { get; init; }
