@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>The length of the request's JSON (4 bytes, big-endian), the JSON, and the backup as it is read.</summary>
+/// <summary>The body of a restore request: the JSON's length (4 bytes, big-endian), the JSON, the backup.</summary>
 internal sealed class RestoreContent(Stream backup, RestoreRequestDto request) : HttpContent
 {
     protected override void SerializeToStream(

@@ -4,16 +4,13 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Queries the backup policies, their volumes and their runs. A run is one backup or restore. A copy is a volume's
-/// data on one node. A slot template, such as <c>data-{{.Task.Slot}}</c>, names the volumes of all replicas. Pure.
-/// </summary>
+/// <summary>Queries the backup policies, their volumes and their runs (single backups or restores). Pure.</summary>
 public sealed class BackupCatalog(StateSnapshot state)
 {
     /// <summary>After its scheduled time, a backup may take this long to start.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromHours(1);
 
-    /// <summary>By <see cref="BackupRun.Subject"/>, oldest first.</summary>
+    /// <summary>All runs, grouped by the volume or cluster state that they back up or restore; oldest first.</summary>
     public ILookup<string, BackupRun> Runs => field ??= state.All(StoredKinds.BackupRuns).Values
         .OrderBy(run => run.Meta.CreatedAt).ToLookup(run => run.Subject, StringComparer.Ordinal);
 
@@ -37,24 +34,25 @@ public sealed class BackupCatalog(StateSnapshot state)
     public static string Arguments(string ns, string volume) =>
         volume.Length == 0 ? "--cluster" : ShellWords.Quote(volume) + Namespaces.Flag(ns);
 
+    /// <summary>Each node's copy of the volume that tasks may use.</summary>
     public static Volume[] ActiveCopies(StateSnapshot state, string ns, string volume) =>
     [
-        .. state.Volumes.StartingWith($"{EngineNames.Of(ns, volume)}/").Select(row => row.Value)
+        .. state.Volumes.StartingWith($"{EngineNames.Of(ns, volume)}/").Select(pair => pair.Value)
             .Where(copy => copy.IsActive),
     ];
 
     public BackupPolicy? PolicyOf(string ns, string volume) =>
         state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(ns, volume))
-        ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(row => row.Value)
+        ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(pair => pair.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 
     public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string ns, string pattern) => state.Volumes
-        .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
+        .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(pair => pair.Value)
         .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == ns
             && SlotTemplates.Matches(pattern, copy.DisplayName));
 
     /// <summary>The name under which a volume's runs and snapshots are stored. It is the volume's name, or the slot
-    /// template if the policy dumps only one replica.</summary>
+    /// template (such as <c>data-{{.Task.Slot}}</c>) if the policy dumps only one replica.</summary>
     public string BackupNameOf(string ns, string volume) =>
         PolicyOf(ns, volume) is { Settings.DumpsOneReplica: true } policy ? policy.Volume : volume;
 

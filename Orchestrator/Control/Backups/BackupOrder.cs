@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Delays a backup that would stop a database's primary until its standbys are backed up. Pure.</summary>
 internal static class BackupOrder
 {
-    /// <summary>Runs queued this long after the primary's are ignored, or frequent backups would starve it.</summary>
+    /// <summary>The primary waits only for runs queued up to this long after its own, to avoid starvation.</summary>
     private static readonly TimeSpan BatchWindow = TimeSpan.FromSeconds(30);
 
     /// <param name="group">queued backup runs that start together</param>
@@ -20,7 +20,7 @@ internal static class BackupOrder
             .ReasonToWait(stopped);
     }
 
-    /// <summary>Ignores runs that stop a primary too, because they may themselves be waiting.</summary>
+    /// <summary>Tasks with an unfinished backup. Backups that stop a primary are skipped: they may wait too.</summary>
     private static HashSet<TaskId> TasksAwaitingBackup(StateSnapshot state, BackupRun first) =>
         [.. state.All(StoredKinds.BackupRuns).Values
             .Where(run => !run.IsFinished && run.Meta.CreatedAt <= first.Meta.CreatedAt + BatchWindow)

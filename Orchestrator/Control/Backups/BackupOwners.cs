@@ -1,25 +1,23 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Identifies the cluster that took a restic snapshot, by the ID in its tags. Restoring a cluster from a backup forks
-/// it and gives it a new ID. A cluster's lineage is the IDs of its ancestors, followed by its own. Pure.
-/// </summary>
+/// <summary>Identifies the cluster that took a restic snapshot, by the cluster ID in its tags. Restoring a cluster from
+/// a backup creates a fork with a new ID, and the original cluster becomes the fork's ancestor. Pure.</summary>
 public sealed class BackupOwners(Cluster cluster)
 {
     /// <summary>Marks the ID of a restored cluster, so that any other cluster can recognize its snapshots.</summary>
     public const string ForkPrefix = "restored-";
 
-    /// <summary>Oldest first.</summary>
-    private readonly string[] _ids = [cluster.Id.Value, .. cluster.Forks.Select(fork => fork.Id)];
+    /// <summary>The IDs of this cluster's ancestors, oldest first, followed by its own ID.</summary>
+    private readonly string[] _ancestry = [cluster.Id.Value, .. cluster.Forks.Select(fork => fork.Id)];
 
-    public string CurrentId => _ids[^1];
+    public string CurrentId => _ancestry[^1];
 
     public bool IsOwn(ResticSnapshot snapshot) => SnapshotNames.OwnerOf(snapshot) == CurrentId;
 
-    /// <returns>the position in the lineage, from 1 for the oldest ancestor; 0 for any other cluster</returns>
-    public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;
+    /// <returns>the position of the snapshot's cluster in the ancestry, from 1; 0 for an unrelated cluster</returns>
+    public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ancestry, SnapshotNames.OwnerOf(snapshot)) + 1;
 
-    /// <summary>The snapshot is from a fork outside this lineage, which may be a real recovery or a test.</summary>
+    /// <summary>The snapshot is from a fork outside this ancestry, which may be a real recovery or a test.</summary>
     public bool IsOfUnrelatedFork(ResticSnapshot snapshot) => RankOf(snapshot) == 0
         && SnapshotNames.OwnerOf(snapshot)?.StartsWith(ForkPrefix, StringComparison.Ordinal) == true;
 
@@ -27,6 +25,6 @@ public sealed class BackupOwners(Cluster cluster)
     public bool HasDiverged(ResticSnapshot snapshot)
     {
         var rank = RankOf(snapshot);
-        return rank > 0 && rank < _ids.Length && snapshot.Time > cluster.Forks[rank - 1].At;
+        return rank > 0 && rank < _ancestry.Length && snapshot.Time > cluster.Forks[rank - 1].At;
     }
 }

@@ -4,9 +4,9 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The state transitions of backups and restores that need no restic command: admission from the queue, stopping tasks
-/// and timeouts. A run is one volume's backup or restore. The runs for all volumes of the same tasks form a group,
-/// which shares one downtime and is represented by its first run. Workers run restic outside this class. Pure.
+/// Decides the state transitions of backups and restores that need no restic command: leaving the queue, stopping tasks
+/// and timing out. A run is one volume's backup or restore. The runs for all volumes of the same tasks form a
+/// consistency group, which advances as a unit and is represented by its first run. Pure.
 /// </summary>
 public static class BackupPlanner
 {
@@ -16,7 +16,7 @@ public static class BackupPlanner
     /// <summary>The timeout of each phase, including the wait in the queue.</summary>
     public static readonly TimeSpan PhaseTimeout = TimeSpan.FromHours(24);
 
-    /// <summary>How long to wait for a job that uses the volume to end, or for a budget to allow the stop.</summary>
+    /// <summary>How long to wait for a job that uses the volume to end, or for the disruption budget.</summary>
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
     /// <summary>Whether a worker must run restic now. Only a group's first run prepares and prunes.</summary>
@@ -32,8 +32,8 @@ public static class BackupPlanner
     /// <summary>Retries allow for agent restarts and leader changes. A dump's import is never retried.</summary>
     public static bool MayAttempt(BackupRun run) => run.Attempts < (run.Phase == BackupPhase.Importing ? 1 : 4);
 
-    /// <summary>Pruning would move data that a restore is reading. A restore does not lock the repository, so that it
-    /// works on read-only storage.</summary>
+    /// <summary>False while a restore needs the repository, because pruning would move the data that it reads. A
+    /// restore takes no restic lock, so that it works on read-only storage.</summary>
     public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
         other => other.IsRestore && SharesRepository(run, other) && NeedsRepository(other));
 
@@ -48,24 +48,25 @@ public static class BackupPlanner
                 .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt),
         ];
         var started = Array.FindAll(active, run => run.Phase != BackupPhase.Queued);
-        var restoring = active.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
-        return active.Where(run => run.IsFirst).Select(run => Decide(state, run, started, restoring, now, hasWorker))
+        var restoringVolumes = active.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
+        return active.Where(run => run.IsFirst)
+            .Select(run => AdvanceGroup(state, run, started, restoringVolumes, now, hasWorker))
             .FirstOrDefault(changes => !changes.IsEmpty, []);
     }
 
-    private static ImmutableArray<Change> Decide(
-        StateSnapshot state, BackupRun run, BackupRun[] started, HashSet<string> restoring, DateTimeOffset now,
+    private static ImmutableArray<Change> AdvanceGroup(
+        StateSnapshot state, BackupRun run, BackupRun[] started, HashSet<string> restoringVolumes, DateTimeOffset now,
         Func<string, bool> hasWorker)
     {
         var transitions = new RunTransitions(state, run, now);
         var runs = transitions.Runs;
         // An error is first copied to all runs (below), which cancels their workers. The group fails once those exit.
-        if (runs.All(entry => entry.Error.Length > 0))
-            return runs.Any(entry => hasWorker(entry.Id)) ? [] : transitions.Fail(run.Error);
-        if (ErrorOf(run, transitions, restoring, now) is { } error)
-            return [.. runs.Select(entry => Change.Update(entry with { Error = error }))];
-        // Wait for runs that took the repository meanwhile: their pruning would lock it while the tasks are stopped.
-        if (IsWaitingBackup(run) && runs.Any(entry => IsRepositoryBusy(entry, started)))
+        if (runs.All(member => member.Error.Length > 0))
+            return runs.Any(member => hasWorker(member.Id)) ? [] : transitions.Fail(run.Error);
+        if (ErrorOf(run, transitions, restoringVolumes, now) is { } error)
+            return [.. runs.Select(member => Change.Update(member with { Error = error }))];
+        // Another run may have started on the repository. Its pruning could lock it while these tasks are stopped.
+        if (IsBackupWaitingToStop(run) && runs.Any(member => IsRepositoryBusy(member, started)))
             return [];
         if (AreAllStopping(runs))
             return transitions.StopTasks();
@@ -80,34 +81,35 @@ public static class BackupPlanner
 
     /// <returns>why the group must fail; null if it can continue</returns>
     private static string? ErrorOf(
-        BackupRun run, RunTransitions transitions, HashSet<string> restoring, DateTimeOffset now)
+        BackupRun run, RunTransitions transitions, HashSet<string> restoringVolumes, DateTimeOffset now)
     {
         var runs = transitions.Runs;
-        if ((Array.Find(runs, entry => entry.Error.Length > 0)?.Error ?? FirstTimeout(runs, now)) is { } error)
+        var error = Array.Find(runs, member => member.Error.Length > 0)?.Error ?? FirstTimeout(runs, now);
+        if (error is not null)
             return error;
         if (transitions.WasResumedEarly)
             return Suspensions.ResumedError;
-        var blocksRestore = IsWaitingBackup(run) && runs.Any(entry => restoring.Contains(entry.Subject));
+        var blocksRestore = IsBackupWaitingToStop(run) && runs.Any(member => restoringVolumes.Contains(member.Subject));
         return blocksRestore ? "cancelled for a restore, while it waited to stop the tasks" : null;
     }
 
     /// <summary>A run in Stopping does not time out while other runs of its group still transfer data.</summary>
     private static string? FirstTimeout(BackupRun[] runs, DateTimeOffset now) => runs
-        .Where(entry => entry.Phase != BackupPhase.Stopping || AreAllStopping(runs))
-        .Select(entry => TimeoutError(entry, runs.Max(other => other.PhaseStartedAt), now))
+        .Where(member => member.Phase != BackupPhase.Stopping || AreAllStopping(runs))
+        .Select(member => TimeoutError(member, runs.Max(other => other.PhaseStartedAt), now))
         .FirstOrDefault(text => text is not null);
 
-    private static bool AreAllStopping(BackupRun[] runs) => runs.All(entry => entry.Phase == BackupPhase.Stopping);
+    private static bool AreAllStopping(BackupRun[] runs) => runs.All(member => member.Phase == BackupPhase.Stopping);
 
-    private static bool IsWaitingBackup(BackupRun run) => !run.IsRestore && IsWaitingToStop(run);
+    private static bool IsBackupWaitingToStop(BackupRun run) => !run.IsRestore && IsWaitingToStop(run);
 
     private static ImmutableArray<Change> TryAdmit(
         StateSnapshot state, BackupRun run, RunTransitions transitions, BackupRun[] started, DateTimeOffset now)
     {
-        // Forming a group is the expensive part, and most queued runs wait.
+        // Forming a group is expensive, so it is skipped for a run that must stay queued anyway.
         var group = ReasonToStayQueued(run, started) is null ? RunGroups.Create(state, run, now) : transitions.Runs;
         var reason = BackupOrder.ReasonToWait(state, group)
-            ?? group.Select(entry => ReasonToStayQueued(entry, started)).FirstOrDefault(text => text is not null);
+            ?? group.Select(member => ReasonToStayQueued(member, started)).FirstOrDefault(text => text is not null);
         return reason is null ? transitions.Admit(group) : transitions.Wait(reason);
     }
 
@@ -116,7 +118,7 @@ public static class BackupPlanner
             or { Phase: BackupPhase.Queued, Group.Length: > 0 } // its snapshots are already chosen
             or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true };
 
-    /// <summary>A run that waits to stop its tasks must not block others: it may await a replica's restore.</summary>
+    /// <summary>Such a run must not block other runs, because it may be waiting for a replica's restore.</summary>
     private static bool IsWaitingToStop(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
@@ -137,7 +139,7 @@ public static class BackupPlanner
         return now - since <= limit ? null
             : $"the limit of {limit.TotalHours:0} h was reached in the phase {run.Phase.ToString().ToLowerInvariant()}"
                 + (run.Waiting.Length > 0 ? $": {run.Waiting}" : "")
-                + (IsWaitingBackup(run) ? ". A dump or a live backup needs no stop" : "");
+                + (IsBackupWaitingToStop(run) ? ". A dump or a live backup needs no stop" : "");
     }
 
     /// <summary>

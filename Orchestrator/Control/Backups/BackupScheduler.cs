@@ -48,7 +48,7 @@ public static class BackupScheduler
             policy => Change.Update(policy with { ScheduledUntil = now })),
     ];
 
-    /// <summary>Queues only one backup for all scheduled times that were missed, such as without a leader.</summary>
+    /// <summary>Queues a policy's due backups. Missed times, as without a leader, cause only one backup.</summary>
     private static ImmutableArray<Change> Schedule(
         BackupCatalog catalog, BackupPolicy policy, DateTimeOffset now, Func<string> ids)
     {
@@ -79,7 +79,8 @@ public static class BackupScheduler
         // Keep the last backup even after the volume is removed, so that the next backup detects a recreated volume.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
-        return runs.Where(run => run.IsFinished).Reverse().Where((run, newerRuns) => run != lastBackup
-            && (newerRuns >= KeptRuns || (!isScheduled && now - run.PhaseStartedAt > UnscheduledRunLifetime)));
+        var newestFirst = runs.Where(run => run.IsFinished).Reverse();
+        return newestFirst.Where((run, index) => run != lastBackup
+            && (index >= KeptRuns || (!isScheduled && now - run.PhaseStartedAt > UnscheduledRunLifetime)));
     }
 }

@@ -12,7 +12,7 @@ public sealed record BackupStatus
 
     public bool Overdue { get; init; }
 
-    /// <summary>Since the last successful backup.</summary>
+    /// <summary>The number of failed backups since the last successful one.</summary>
     public int Failures { get; init; }
 
     public string? Error { get; init; }

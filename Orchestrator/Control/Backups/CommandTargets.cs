@@ -4,8 +4,8 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Chooses the task in which a backup executes its dump or restore command. The command runs long after its
-/// author was authorized, so it stores the author's permissions, and a task with more is rejected.</summary>
+/// <summary>Chooses the task in which a dump or restore command runs. The command runs long after its author was
+/// authorized, so the author's permissions are stored with it, and a more privileged task is rejected.</summary>
 public static class CommandTargets
 {
     /// <exception cref="StorageException">no single task can run the command</exception>
@@ -15,19 +15,19 @@ public static class CommandTargets
         var running = VolumeLocks.UsersOf(view, volume)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
         // Tasks of jobs, and read-only users such as an exporter, are chosen only if there is no other task.
-        var best = running.GroupBy(task => task.Run > 0 || !MountsWritable(task)).MinBy(group => group.Key)?.ToArray()
+        var best = running.GroupBy(IsLastResort).MinBy(group => group.Key)?.ToArray()
             ?? throw StorageException.Conflict(NoTaskMessage(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
             throw StorageException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
                 + "where the command should run: mount it read-only in the others, or use --consistency stop");
         var allowed = run.Settings.CommandAccess;
-        return allowed.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(allowed).Any()
-            ? best[0]
-            : throw StorageException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
-                + "that the author of the command lacked: a user who may enter the task must set the command again");
+        if (allowed.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(allowed).Any())
+            return best[0];
+        throw StorageException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
+            + "that the author of the command lacked: a user who may enter the task must set the command again");
 
-        bool MountsWritable(ServiceTask task) =>
-            VolumeMounts.Of(view, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
+        bool IsLastResort(ServiceTask task) => task.Run > 0
+            || !VolumeMounts.Of(view, task).Any(mount => mount.Name == volume.Name && !mount.Mount.ReadOnly);
     }
 
     public static string NoTaskMessage(string volume) =>

@@ -1,15 +1,15 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>Sets the thresholds with which a backup detects that a database was wiped and reinitialized. They come from
-/// the last backup or restore of the same data. A volume's lineage is the ID of its data. Pure.</summary>
+/// the last successful backup or restore of the same data. Pure.</summary>
 internal static class DataLossCheck
 {
     /// <summary>Adds the thresholds to a request that reads the volume while its tasks run.</summary>
-    /// <param name="copy">the volume on the node that runs the backup</param>
+    /// <param name="copy">the node's copy of the volume that is backed up</param>
     public static ResticStreamRequest AddTo(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
-        var isInGroup = run.Group.Length > 0; // several volumes are saved together
+        var isInGroup = run.Group.Length > 0; // a consistency group: several volumes are backed up together
         var nodeChecksGroups = node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) == true;
         // AcceptsData: the user has confirmed that the current data supersedes the earlier snapshots.
         if (run.AcceptsData || run.DataId != copy.DataId || (isInGroup && !nodeChecksGroups))

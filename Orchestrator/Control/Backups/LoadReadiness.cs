@@ -4,10 +4,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Decides when a restore may import a dump into a database. The restore creates a new copy of the database's volume
-/// on one node. The database starts on that copy in an isolated task, which gets no traffic during the import. Pure.
-/// </summary>
+/// <summary>Decides when a restore may import a database dump into a node's new copy of the volume. The database first
+/// starts on that copy in an isolated task, which gets no traffic during the import. Pure.</summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
     /// <summary>The time allowed for pulling the image and initializing the database.</summary>
@@ -48,8 +46,9 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         var taskVolumes = new VolumeSiblings(state, run.Namespace).MountedWith(run.Volume).ToHashSet();
         var restores = state.All(StoredKinds.BackupRuns).Values.Where(other =>
             other.IsRestore && other.Namespace == run.Namespace && taskVolumes.Contains(other.Volume)).ToList();
-        if (restores.Find(other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt)
-            is { } failed)
+        var failed = restores.Find(
+            other => other.Phase == BackupPhase.Failed && other.PhaseStartedAt > run.Meta.CreatedAt);
+        if (failed is not null)
             return $"the restore of volume {failed.Volume}, which the same task mounts, failed";
         // The timeout starts only when the last of these restores has reached this phase.
         if (restores.Exists(other => !other.IsFinished && other.Phase != BackupPhase.Starting))

@@ -6,14 +6,14 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A copy is
-/// the data of a named volume on one node, and is stale once another copy has replaced it. <see cref="Volume.DataId"/>
-/// identifies the data: a move or restore keeps it, and a reset or failover changes it. Pure.</summary>
+/// <summary>Decides which volumes of a dead node <c>node replace</c> restores from backups, in one namespace. A node's
+/// copy of a volume is stale once another copy has replaced it. Pure.</summary>
 public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 {
     private readonly BackupCatalog _catalog = new(state);
     private readonly VolumeUsers _users = new(state);
 
+    /// <summary>The dead node's copies, beginning with those that are already being restored.</summary>
     private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
         .OrderBy(copy => UnfinishedRestoreOf(state, copy.DisplayName) is null);
 
@@ -83,7 +83,7 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.BackupNameOf(ns, volume));
 
-    /// <summary>The newest backup holds this copy's data, but a reset or a failover has replaced the copy.</summary>
+    /// <summary>The newest backup contains this copy's data, but a reset or a failover has replaced the copy.</summary>
     private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && LastBackupNamed(copy.DisplayName)?.DataId == copy.DataId
         && CurrentCopies.Of(state, copy.Name).All(current => current.DataId != copy.DataId);

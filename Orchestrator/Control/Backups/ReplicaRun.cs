@@ -8,9 +8,8 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>Chooses the database replica that runs a backup's dump or restore command. No volume is locked, because
 /// another replica can take over. Pure; create one instance per decision.</summary>
-/// <remarks>A copy is one replica's volume. A lineage is an ID that changes when the data is wiped, like a PostgreSQL
-/// system identifier. Each copy has its own lineage. Snapshots carry the lineage of the whole database instead, so that
-/// it does not matter which replica was dumped.</remarks>
+/// <remarks>Each replica uses one node's copy of a volume. A copy's data ID changes when its data is wiped. Snapshots
+/// carry one data ID for the whole database instead, so that it does not matter which replica was dumped.</remarks>
 public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 {
     private const int MaxTriedReplicas = 3;
@@ -20,15 +19,15 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     private readonly BackupReplica _selection = run.Replica!;
 
-    /// <summary>The chosen replica's volume, with the database's lineage; null if the volume is gone.</summary>
+    /// <summary>The chosen replica's volume, with the database's data ID; null if the volume is gone.</summary>
     public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
         ? copy with { Origin = _selection.DataId }
         : null;
 
     private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
 
-    /// <summary>The primary comes first: it has the newest data, and replication cannot cancel its dump.</summary>
-    private Candidate[] Running => field ??=
+    /// <summary>The primary is first, because it has the newest data and replication cannot cancel its dump.</summary>
+    private Candidate[] RunningReplicas => field ??=
     [
         .. from copy in Copies
            where state.Node(copy.NodeId) is { IsReady: true }
@@ -40,10 +39,10 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
            select new Candidate(copy, task, isPrimary),
     ];
 
-    private IEnumerable<Candidate> Eligible => Running
+    private IEnumerable<Candidate> EligibleReplicas => RunningReplicas
         .Where(replica => replica.Task.Status.IsServing && !_selection.Failed.Contains(replica.Copy.DisplayName));
 
-    /// <summary>A folder repository may exist on only one node, so restic stays there for every replica.</summary>
+    /// <summary>Keeps restic on one node for all replicas, because a folder repository may exist only there.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
     public static NodeId? LastResticNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
     {
@@ -56,9 +55,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <exception cref="StorageException">no replica can run the command</exception>
     public BackupRun Assign()
     {
-        var chosen = run.IsRestore ? RestoreTarget() : Eligible.FirstOrDefault() ?? throw NotReady(run.Volume);
-        var lineages = Copies.Take(MaxRecordedCopies).Select(copy => copy.DataId);
-        var selection = _selection with { Volume = chosen.Copy.DisplayName, Copies = [.. lineages] };
+        var chosen = run.IsRestore ? RestoreTarget() : EligibleReplicas.FirstOrDefault() ?? throw NotReady(run.Volume);
+        var dataIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.DataId);
+        var selection = _selection with { Volume = chosen.Copy.DisplayName, Copies = [.. dataIds] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
 
@@ -67,11 +66,11 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     {
         if (run.IsRestore && !IsChosen(RestoreTarget()))
             throw StorageException.Conflict("another member became the primary: repeat the restore");
-        return run.IsRestore || Eligible.Any(IsChosen) ? Copy! : throw NotReady(_selection.Volume);
+        return run.IsRestore || EligibleReplicas.Any(IsChosen) ? Copy! : throw NotReady(_selection.Volume);
     }
 
     /// <summary>Retries a failed dump on another replica. If none should be tried and the data appears to have been
-    /// wiped, retries on the same replica with a new lineage.</summary>
+    /// wiped, retries on the same replica with a new data ID.</summary>
     /// <returns>the backup in the phase from which it is retried; null if the result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
@@ -87,7 +86,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             : null;
     }
 
-    /// <summary>Sets the database's lineage. A new one starts if none of the last run's replicas still runs.</summary>
+    /// <summary>Sets the database's data ID. The ID is new if none of the last run's replicas still runs.</summary>
     public BackupRun WithDataId(SnapshotHistory history) => _selection.DataId.Length > 0
         ? run
         : run with { Replica = _selection with { DataId = ExistingDataId(history) ?? run.Id } };
@@ -111,9 +110,9 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     /// <summary>A shrunken dump proves a wipe only on the primary. Another replica may just lag behind.</summary>
     private bool ShouldTryAnotherReplica(ResticResult result)
     {
-        var isPrimaryWiped = result.IsEmptied && Running.Any(replica => IsChosen(replica) && replica.IsPrimary);
+        var isPrimaryWiped = result.IsEmptied && RunningReplicas.Any(replica => IsChosen(replica) && replica.IsPrimary);
         var hasTriesLeft = _selection.Failed.Length + 1 < MaxTriedReplicas;
-        return !isPrimaryWiped && hasTriesLeft && Eligible.Any(replica => !IsChosen(replica));
+        return !isPrimaryWiped && hasTriesLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
     }
 
     private string? ExistingDataId(SnapshotHistory history)
@@ -123,28 +122,32 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { Replica: { } earlier })
             return DataIdOfNewestSnapshot(history);
-        var lineage = last.IsRestore ? last.DataId : earlier.DataId;
-        return Running.Any(replica => earlier.Copies.Contains(replica.Copy.DataId)) ? lineage : null;
+        var dataId = last.IsRestore ? last.DataId : earlier.DataId;
+        return RunningReplicas.Any(replica => earlier.Copies.Contains(replica.Copy.DataId)) ? dataId : null;
     }
 
-    /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's lineage is reused only if a
+    /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's data ID is reused only if a
     /// running replica's volume predates that snapshot.</summary>
-    private string? DataIdOfNewestSnapshot(SnapshotHistory history) =>
-        history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
-        && Running.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time) ? SnapshotNames.DataIdOf(newest) : null;
+    private string? DataIdOfNewestSnapshot(SnapshotHistory history)
+    {
+        if (history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is not { } newest)
+            return null;
+        var hasOlderVolume = RunningReplicas.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time);
+        return hasOlderVolume ? SnapshotNames.DataIdOf(newest) : null;
+    }
 
     /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>
     private Candidate RestoreTarget()
     {
-        var serviceWithProbe = Running.Select(replica => state.Service(replica.Task.ServiceId)).OfType<Service>()
-            .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
+        var serviceWithProbe = RunningReplicas.Select(replica => state.Service(replica.Task.ServiceId))
+            .OfType<Service>().FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
         if (serviceWithProbe is null)
         {
             var pattern = _selection.Volume.Length > 0 ? _selection.Volume : run.Volume;
-            return Eligible.FirstOrDefault(replica => SlotTemplates.Matches(pattern, replica.Copy.DisplayName))
+            return EligibleReplicas.FirstOrDefault(replica => SlotTemplates.Matches(pattern, replica.Copy.DisplayName))
                 ?? throw NotReady(pattern);
         }
-        return Array.Find(Running, replica => replica.IsPrimary) ?? throw StorageException.Conflict(
+        return Array.Find(RunningReplicas, replica => replica.IsPrimary) ?? throw StorageException.Conflict(
             "a dump is restored through the primary, but no task passes the role probe: see "
             + $"swarmnet service ps {serviceWithProbe.Spec.Name}{Namespaces.Flag(run.Namespace)}");
     }

@@ -12,7 +12,7 @@ internal static class ReplicaVolumes
         || new VolumeSiblings(state, volume.Namespace).ServicesOf(volume.DisplayName)
             .Any(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
 
-    /// <summary>Also true if the service's other tasks have their own volumes, although those may be shards.</summary>
+    /// <summary>Also true if the service's other tasks have their own volumes, which may be shards instead.</summary>
     public static bool MayBeReplica(StateSnapshot state, Volume volume) =>
         IsReplicated(state, volume) || PeersOf(state, volume).Any();
 
@@ -27,10 +27,10 @@ internal static class ReplicaVolumes
         var catalog = new BackupCatalog(state);
         if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is not { } policy)
             return text;
-        var backup = catalog.BackupNameOf(volume.Namespace, volume.DisplayName);
-        var backupName = BackupCatalog.Arguments(volume.Namespace, backup);
+        var backupName = catalog.BackupNameOf(volume.Namespace, volume.DisplayName);
+        var arguments = BackupCatalog.Arguments(volume.Namespace, backupName);
         var preparation = policy.Settings.Command.IsEmpty ? "" : $"stop the clients, run {reset}, and then ";
-        return $"{text}; otherwise restore the backup: {preparation}swarmnet volume restore {backupName}";
+        return $"{text}; otherwise restore the backup: {preparation}swarmnet volume restore {arguments}";
     }
 
     private static IEnumerable<Volume> PeersOf(StateSnapshot state, Volume volume)

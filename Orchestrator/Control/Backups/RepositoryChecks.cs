@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>A restic repository in use. <c>Target</c> is its location, plus the node for a local folder.</summary>
 /// <param name="Policy">the policy of its newest backup</param>
-/// <param name="Backups">the last successful one of each volume, newest first</param>
+/// <param name="Backups">each volume's last successful backup, newest first</param>
 /// <param name="LastCheck">null if it was never checked</param>
 public sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? LastCheck)
 {
@@ -18,7 +18,7 @@ public static class RepositoryChecks
 {
     public static readonly TimeSpan Interval = TimeSpan.FromDays(1);
 
-    /// <summary>Every byte is read within this many checks.</summary>
+    /// <summary>Each check reads one part of the data, so every byte is read within this many checks.</summary>
     private const int MaxParts = 28;
 
     private const long MinPartBytes = 1L << 30;
@@ -71,8 +71,8 @@ public static class RepositoryChecks
     {
         if (state.All(StoredKinds.BackupPolicies).GetValueOrDefault(repository.Policy.Key) is not { } policy)
             return [];
-        var others = All(state).Select(item => item.Target).Where(target => target != check.Target).ToHashSet();
-        var kept = policy.Checks.Where(item => others.Contains(item.Target));
+        var otherTargets = All(state).Select(used => used.Target).Where(target => target != check.Target).ToHashSet();
+        var kept = policy.Checks.Where(earlier => otherTargets.Contains(earlier.Target));
         return [Change.Update(policy with { Checks = [.. kept, check] })];
     }
 

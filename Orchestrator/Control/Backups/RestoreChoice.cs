@@ -5,17 +5,16 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the restic snapshot to restore: the requested one, or else the newest one without a defect. Volumes that
-/// were backed up in the same consistency group (partners) are restored too, if the same tasks still write to them.
-/// A copy is a volume's data on one node. Its lineage is an ID that changes when the data is replaced. Pure.
-/// <para>A cluster that was restored from a backup is a fork, and may share the repository with its original. A
-/// snapshot's owner rank is 0 for an unrelated cluster, and rises from this cluster's oldest ancestor to itself.</para>
+/// Chooses the restic snapshot to restore: the requested one, or else the newest valid one. Sibling volumes, which were
+/// backed up in the same consistency group, are restored too if the same tasks still write to them. Pure.
+/// <para>A cluster that was restored from a backup is a fork, and may share the repository with its ancestors. A
+/// snapshot's rank is 0 if an unrelated cluster took it, and rises from the oldest ancestor to this cluster.</para>
 /// </summary>
 public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
 
-    /// <summary>False if the caller also restores the siblings: the other volumes that the tasks write to.</summary>
+    /// <summary>False if the caller restores the sibling volumes itself.</summary>
     public bool WarnsAboutSiblings { get; init; } = true;
 
     private bool IsFromSameVolume => run.Source == run.Volume;
@@ -24,8 +23,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private BackupOwners Owners => history.Owners;
 
-    /// <returns>the run with its chosen snapshot, followed by a new run for each partner volume</returns>
-    /// <exception cref="StorageException">no snapshot fits, or a partner cannot be restored</exception>
+    /// <returns>the run with its chosen snapshot, followed by a new run for each sibling volume</returns>
+    /// <exception cref="StorageException">no snapshot fits, or a sibling volume cannot be restored</exception>
     public BackupRun[] Decide()
     {
         var snapshot = run.Snapshot.Length > 0 ? RequestedSnapshot() : DefaultSnapshot();
@@ -33,19 +32,19 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             RequireUnambiguous(snapshot);
         var isDump = SnapshotNames.KindOf(snapshot) == SnapshotNames.Dump;
         RequireMatchingCommand(snapshot, isDump);
-        var partners = SkipsSiblings ? [] : SiblingsToRestore(snapshot);
+        var siblings = SkipsSiblings ? [] : SiblingsToRestore(snapshot);
         var mainRun = run with
         {
             Snapshot = snapshot.Id,
             DataId = IsFromSameVolume ? history.AcceptanceOf(run.Source).DataIdAfterRestoreOf(snapshot) : "",
-            Group = partners.Count > 0 ? run.Id : "",
+            Group = siblings.Count > 0 ? run.Id : "",
         };
         if (!isDump)
             mainRun = AsFileRestore(mainRun);
-        var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, partners);
+        var siblingWarnings = isDump || !WarnsAboutSiblings ? [] : SiblingWarnings(snapshot, siblings);
         foreach (var warning in WarningsOf(snapshot).Concat(siblingWarnings))
             mainRun = mainRun.WithWarning(warning);
-        return [mainRun, .. partners.Select(volume => SiblingRunOf(volume, snapshot))];
+        return [mainRun, .. siblings.Select(volume => SiblingRunOf(volume, snapshot))];
     }
 
     private void RequireMatchingCommand(ResticSnapshot snapshot, bool isDump)
@@ -70,16 +69,16 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     {
         if (SnapshotNames.HasUnlistedSiblings(snapshot))
             throw SiblingError(snapshot, "the node cannot list all of them: upgrade it");
-        var partners = SnapshotNames.SiblingsOf(snapshot).ToArray();
-        var orphaned = partners
+        var siblings = SnapshotNames.SiblingsOf(snapshot).ToArray();
+        var orphaned = siblings
             .Where(name => IsOrphaned(name) && history.SiblingSnapshotOf(snapshot, name) is not null);
-        return [.. _siblings.Transitive(run.Volume, partners.Contains).Union(orphaned)];
+        return [.. _siblings.Transitive(run.Volume, siblings.Contains).Union(orphaned)];
     }
 
-    /// <summary>No service mounts either volume, and one has no active copy, so only the snapshots link them.</summary>
-    private bool IsOrphaned(string partner)
+    /// <summary>Only snapshots link the two volumes: no service mounts either, and one has no active copy.</summary>
+    private bool IsOrphaned(string sibling)
     {
-        string[] both = [run.Volume, partner];
+        string[] both = [run.Volume, sibling];
         return !both.SelectMany(_siblings.ServicesOf).Any()
             && both.Any(volume => BackupCatalog.ActiveCopies(state, run.Namespace, volume).Length == 0);
     }
@@ -102,21 +101,21 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     /// <summary>Rejects the default snapshot if newer data may exist, because only the user can choose.</summary>
     private void RequireUnambiguous(ResticSnapshot chosen)
     {
-        var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
+        var chosenOption = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
         if (LaterSnapshotAfterDataLoss(chosen) is { } suspect)
             throw StorageException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{history.DefectOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, "
-                + $"or {good}");
+                + $"or {chosenOption}");
         if (DivergedSnapshot(chosen) is { } diverged)
             throw StorageException.Conflict("the original of a restored cluster has continued its backups. Add "
-                + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {good}");
+                + $"--snapshot {diverged.Id[..8]} for the original's data of {TimeOf(diverged)}, or {chosenOption}");
         if (SnapshotOfOtherCluster(chosen) is { } other && !Owners.IsOwn(chosen))
             throw StorageException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
-                + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {good}");
+                + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {chosenOption}");
         if (NewerCopyThan(chosen) is { } copy)
             throw StorageException.Conflict($"node {copy.Hostname} has a copy of the volume that is newer than its "
                 + $"backup. To use it, scale the service to 0, and run swarmnet volume reset --node {copy.NodeId} "
-                + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {good}");
+                + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {chosenOption}");
     }
 
     /// <summary>A later snapshot of a replaced or emptied volume. The user may have intended that change.</summary>
@@ -124,31 +123,31 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         .SkipWhile(s => s.Id != chosen.Id).Skip(1)
         .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsAfterDataLoss(run.Source, s));
 
-    /// <summary>A good snapshot that an ancestor of this cluster took after the fork.</summary>
+    /// <summary>A valid snapshot that an ancestor of this cluster took after the fork.</summary>
     private ResticSnapshot? DivergedSnapshot(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
-        .LastOrDefault(s => IsGood(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
+        .LastOrDefault(s => IsValid(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
 
-    /// <summary>A good snapshot of another cluster, if it or the chosen one may be from a restore rehearsal.</summary>
+    /// <summary>A valid snapshot of another cluster, if it or the chosen one may be from a restore rehearsal.</summary>
     private ResticSnapshot? SnapshotOfOtherCluster(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
-        .Where(s => IsGood(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
+        .Where(s => IsValid(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
         .LastOrDefault(s =>
             Owners.IsOfUnrelatedFork(chosen) || (Owners.IsOfUnrelatedFork(s) && s.Time > chosen.Time));
 
-    private bool IsGood(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
+    private bool IsValid(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
 
-    /// <summary>A stale copy that a move or a failover left behind, and that is newer than the snapshot.</summary>
+    /// <summary>Finds a node's stale copy of the volume, left by a move or failover after the snapshot.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
     {
         if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
-        var lineage = SnapshotNames.DataIdOf(snapshot);
-        var hasFailedOver = active.Warning.Length > 0 && active.DataId != lineage;
+        var dataId = SnapshotNames.DataIdOf(snapshot);
+        var hasFailedOver = active.Warning.Length > 0 && active.DataId != dataId;
         if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false }) // the active copy still has the data
             return null;
-        return state.Volumes.StartingWith($"{active.Name}/").Select(row => row.Value)
+        return state.Volumes.StartingWith($"{active.Name}/").Select(pair => pair.Value)
             .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 })
-            .Where(copy => copy.DataId == lineage && state.Node(copy.NodeId) is { IsDown: false })
+            .Where(copy => copy.DataId == dataId && state.Node(copy.NodeId) is { IsDown: false })
             .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about when it became stale
             .MaxBy(copy => copy.Generation);
     }
@@ -194,8 +193,8 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
                 + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
         // A safety snapshot exists to undo a restore, so choosing one needs no warning.
-        if (!SnapshotNames.IsSafetySnapshot(snapshot) && history.DefectOf(run.Source, snapshot) is { } flaw)
-            yield return $"snapshot {snapshot.Id[..8]} {flaw}";
+        if (!SnapshotNames.IsSafetySnapshot(snapshot) && history.DefectOf(run.Source, snapshot) is { } defect)
+            yield return $"snapshot {snapshot.Id[..8]} {defect}";
         var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsSafetySnapshot(s), snapshot);
         if (run.Snapshot.Length == 0 && history.DefectOf(run.Source, newest) is { } reason)
             yield return $"the restored data is from {TimeOf(snapshot)}, "
@@ -215,9 +214,9 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         foreach (var copy in elsewhere)
             yield return $"the same tasks mount volume {copy.DisplayName} on node {copy.Hostname}, and will wait until "
                 + "both volumes are on one node: restore or move that one too";
-        foreach (var partner in SkipsSiblings ? [] : SnapshotNames.SiblingsOf(snapshot).Except(restored))
-            yield return $"volume {partner} was saved in the same stop, but no service mounts both volumes now"
-                + (history.SiblingSnapshotOf(snapshot, partner) is { } match
+        foreach (var sibling in SkipsSiblings ? [] : SnapshotNames.SiblingsOf(snapshot).Except(restored))
+            yield return $"volume {sibling} was saved in the same stop, but no service mounts both volumes now"
+                + (history.SiblingSnapshotOf(snapshot, sibling) is { } match
                     ? $": its matching snapshot is {match.Id[..8]}"
                     : "");
     }

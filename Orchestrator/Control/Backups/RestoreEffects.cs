@@ -4,13 +4,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// The side effects of restoring a volume. A backup holds files, or a dump: the output of a command such as pg_dump.
-/// A copy is the volume's data on one node. Siblings are volumes that the same tasks write to. Pure.
-/// </summary>
+/// <summary>Describes the side effects of restoring a volume from files or from a database dump. Pure.</summary>
 public static class RestoreEffects
 {
-    /// <summary>The other volumes that the restore may replace, depending on the snapshot that it chooses.</summary>
+    /// <summary>The other volumes of the same tasks, which the restore may replace too.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
         run.IsAlone || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
@@ -27,9 +24,11 @@ public static class RestoreEffects
     {
         var overwritesWithDump = run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false };
         if (overwritesWithDump)
+        {
+            var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
-                + "be copied" + (new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume) is
-                    { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
+                + "be copied" + (policy?.Settings.Command.IsEmpty == false ? ". The present data is dumped first" : "");
+        }
         if (run.Replica is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
             yield break; // the remaining risks concern a single volume on a known target node
         var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
@@ -46,7 +45,7 @@ public static class RestoreEffects
                 yield return warning;
     }
 
-    /// <summary>The risks of loading a dump into a new copy, which replaces the present one.</summary>
+    /// <summary>The risks of loading a dump into a node's new copy of the volume, replacing the present one.</summary>
     private static IEnumerable<string> DumpLoadRisks(StateSnapshot state, BackupRun run, Volume present, Node target)
     {
         var dropsFiles = !run.CopiesFiles && !run.UsesScratchService;

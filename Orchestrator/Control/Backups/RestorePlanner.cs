@@ -7,16 +7,15 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>The options of a restore request. The API supplies the callbacks, which throw its exceptions.</summary>
 /// <param name="Node">the name or id of the target node; null for the default</param>
-/// <param name="RequireFormat">refuses the named feature until the cluster has that Raft log format version</param>
+/// <param name="RequireFormat">throws unless the cluster has the Raft log format that the named feature needs</param>
 public sealed record RestoreOptions(
     bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode,
     Action<int, string> RequireFormat);
 
 /// <summary>
-/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. A copy
-/// is a volume's data on one node. A dump is loaded into the current copy or a new one, by the volume's own service or
-/// by a temporary "scratch" service. A slot template, such as <c>db-{{.Task.Slot}}</c>, is a name pattern that covers
-/// the volumes of all replicas of a database. Pure.
+/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. A dump
+/// is loaded into a node's current copy of the volume, or into a new copy. If no service mounts the volume, a temporary
+/// scratch service loads it. A slot template, such as <c>db-{{.Task.Slot}}</c>, names all replicas' volumes. Pure.
 /// </summary>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
 {
@@ -45,11 +44,13 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
     /// <returns>the task that writes to the source, if no service mounts the target; otherwise null</returns>
-    public ServiceTask? TaskToCloneForScratch(string source) => state.Format >= Formats.Version05
-        && source != name && !BackupPolicy.IsTemplate(name)
-        && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
-            ? ScratchServices.SourceTaskOf(state, ns, source)
-            : null;
+    public ServiceTask? TaskToCloneForScratch(string source)
+    {
+        if (state.Format < Formats.Version05 || source == name || BackupPolicy.IsTemplate(name))
+            return null;
+        var isMounted = new VolumeSiblings(state, ns).ServicesOf(name).Any();
+        return isMounted ? null : ScratchServices.SourceTaskOf(state, ns, source);
+    }
 
     /// <summary>Records which other volumes of the same tasks the caller may not restore with this one.</summary>
     public BackupRun WithForbiddenVolumes(BackupRun run, Func<string, bool> isForbidden)
@@ -78,10 +79,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { Settings = settings };
     }
 
-    public BackupRun InScratchService(BackupRun run, ServiceTask model)
+    public BackupRun InScratchService(BackupRun run, ServiceTask sourceTask)
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
-        var sourceNode = options.Node is null && model.NodeId is { } id ? state.Node(id) : null;
+        var sourceNode = options.Node is null && sourceTask.NodeId is { } id ? state.Node(id) : null;
         var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : RequireTargetNode();
         return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
     }
@@ -142,10 +143,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
 
-    /// <summary>
-    /// If the volume is lost, or the request names a node and no task is ready, the dump is loaded into an empty copy.
-    /// Otherwise it is loaded into a duplicate, so that a failure can be undone, or in place if that is impossible.
-    /// </summary>
+    /// <summary>If the volume is lost, or the request names a node and no task is ready, the dump goes into an empty
+    /// copy. Otherwise it goes into a duplicate, so that a failure can be undone, or else is loaded in place.</summary>
     private BackupRun PlaceDump(BackupRun run)
     {
         if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))

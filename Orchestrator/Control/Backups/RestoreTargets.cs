@@ -14,7 +14,7 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
     private readonly VolumeSiblings _siblings = new(state, ns);
     private MoveGroup? _simulatedMove;
 
-    /// <summary>The services that mount it, by current spec. A task on a dead node may have an outdated one.</summary>
+    /// <summary>The services whose current spec mounts the volume. Tasks on a dead node may be outdated.</summary>
     private Service[] Services => field ??= [.. _siblings.ServicesOf(volume)];
 
     /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
@@ -76,11 +76,11 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             return $"node {host} is drained: choose another one with --node";
         if (!node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
             return $"the runtime of node {host} has no volumes";
-        if (Array.Find(Services, service => IsAtReplicaLimit(service, node)) is { } spread)
-            return $"node {host} has reached the --replicas-max-per-node of service {spread.Spec.Name}: raise it, "
+        if (Array.Find(Services, service => IsAtReplicaLimit(service, node)) is { } limited)
+            return $"node {host} has reached the --replicas-max-per-node of service {limited.Spec.Name}: raise it, "
                 + "or use another node";
-        return Array.Find(Services, service => !PlacementFit.Allows(node, service.Spec)) is { } user
-            ? $"the constraints of service {user.Spec.Name} exclude node {host}: change them, or choose another node"
+        return Array.Find(Services, service => !PlacementFit.Allows(node, service.Spec)) is { } blocker
+            ? $"the constraints of service {blocker.Spec.Name} exclude node {host}: change them, or choose another node"
             : null;
     }
 

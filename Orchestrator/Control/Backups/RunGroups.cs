@@ -3,10 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Consistency groups, like a VolumeGroupSnapshot. Sibling volumes, which the same tasks write to, are backed up or
-/// restored together. A run is the backup or restore job of one volume, so a group has one run per volume. Pure.
-/// </summary>
+/// <summary>Forms consistency groups, like a Kubernetes VolumeGroupSnapshot. Sibling volumes, which the same tasks
+/// write to, are backed up or restored together. A group has one <see cref="BackupRun"/> per volume. Pure.</summary>
 public static class RunGroups
 {
     /// <summary>Limited because each snapshot has the names of the group's other volumes in its tags.</summary>
@@ -22,19 +20,17 @@ public static class RunGroups
     public static string RunIdOf(BackupRun first, string volume) => $"{StableHash.Of($"{first.Id}/{volume}"):x16}";
 
     /// <summary>Prefixes the error with the volume's name, because all runs of a group report the same error.</summary>
-    public static string ErrorOf(BackupRun entry, string error) =>
-        entry.Group.Length == 0 ? error : $"volume {entry.Volume}: {error}";
+    public static string ErrorOf(BackupRun run, string error) =>
+        run.Group.Length == 0 ? error : $"volume {run.Volume}: {error}";
 
-    /// <summary>
-    /// Finds a volume that was in earlier backups of this group but is missing from these runs; null if there is none.
-    /// A restore uses the newest snapshot, so an incomplete backup would shadow the older, complete ones.
-    /// </summary>
+    /// <summary>Finds a volume that was in earlier backups of this group but is missing now; null if there is none.
+    /// A restore uses the newest snapshot, so an incomplete backup would shadow the older, complete ones.</summary>
     public static string? FindMissingVolume(StateSnapshot state, BackupRun[] runs, SnapshotHistory history)
     {
         if (runs[0].IsRestore || SnapshotNames.KindOf(runs[0]) != SnapshotNames.Stop)
             return null;
         var (catalog, ns) = (new BackupCatalog(state), runs[0].Namespace);
-        var names = Array.ConvertAll(runs, entry => entry.Volume);
+        var names = Array.ConvertAll(runs, run => run.Volume);
         var siblings = new VolumeSiblings(state, ns);
         // Read the earlier members from the restic repository: a restored cluster state lacks the most recent runs.
         var earlierMembers = names.Select(history.DefaultOf).OfType<ResticSnapshot>()
@@ -67,7 +63,7 @@ public static class RunGroups
             return [run];
         if (state.Format < Formats.DataSafety)
             return [run.WithWarning($"volume {siblings[0]} is saved at another time until all managers are upgraded")];
-        return [.. siblings.Select(RunOf).Prepend(run).Select(entry => entry with { Group = run.Id })];
+        return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
 
         BackupRun RunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(
                 next => next is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })

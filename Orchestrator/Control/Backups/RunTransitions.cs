@@ -6,12 +6,10 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The state machine of a run: the backup or restore of one volume. The runs for volumes that the same tasks use form a
-/// group, and advance together. Each method returns the changes of one transition. Pure; one instance per decision.
-/// <para>A copy is a volume's data on one node, and is active while tasks may use it. A run locks each of its copies
-/// with a <see cref="VolumeLock"/>, which changes in the same transaction as the phase.</para>
-/// <para>A lineage is an ID of a volume's data, and changes when the volume is wiped. A dump is a database export, as
-/// from pg_dump. One replica may save or load the dump on behalf of all replicas.</para>
+/// The state machine of a run: the backup or restore of one volume. The runs for volumes that the same tasks use are
+/// members of one consistency group, and advance together. Each method returns the changes of one transition. Pure; one
+/// instance per decision.
+/// <para>A run locks each node's copy of the volume. Locks change in the same transaction as the phase.</para>
 /// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
 /// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
 /// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the cutover to that copy.</para>
@@ -26,15 +24,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
-    /// <summary>The node resumed the stopped tasks before all snapshots of the backup were saved.</summary>
+    /// <summary>Whether the node resumed the stopped tasks before all snapshots of the backup were taken.</summary>
     public bool WasResumedEarly => run is { IsRestore: false, Phase: BackupPhase.Stopping or BackupPhase.Saving }
-        && Runs.Any(entry => entry.Snapshot.Length == 0)
+        && Runs.Any(member => member.Snapshot.Length == 0)
         && Runs.SelectMany(ActiveCopies).Any(copy => copy.Lock is { IsBroken: true });
 
     private Volume? LoadingCopy => Array.Find(ActiveCopies(run), c => DumpLoads.IsLoading(c) && IsLockedBy(c, run));
 
     public static bool IsLockedBy(Volume copy, BackupRun run) =>
-        copy.Lock is { Table: Table.BackupRuns } hold && hold.Operation == LockOf(run).Operation;
+        copy.Lock is { Table: Table.BackupRuns } volumeLock && volumeLock.Operation == LockOf(run).Operation;
 
     /// <returns>why the node cannot run restic; null if it can</returns>
     public static string? NodeProblemOf(Node? node, string hostname) => node switch
@@ -51,7 +49,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     public ImmutableArray<Change> Wait(string reason) =>
-        [.. Runs.Where(r => r.Waiting != reason).Select(r => Change.Update(r with { Waiting = reason }))];
+        [.. Runs.Where(member => member.Waiting != reason)
+            .Select(member => Change.Update(member with { Waiting = reason }))];
 
     /// <summary>Leaves the phase Queued by locking the copies of all runs.</summary>
     /// <param name="runs">from <see cref="RunGroups.Create"/></param>
@@ -63,7 +62,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail($"more than {RunGroups.MaxVolumes} volumes would have to be saved in one stop");
         if (LockConflictOf(runs) is { } reason)
             return Wait(reason);
-        if (Array.Find(runs, entry => ActiveCopies(entry).Length > 1) is { } withSeveralCopies)
+        if (Array.Find(runs, member => ActiveCopies(member).Length > 1) is { } withSeveralCopies)
             return Fail(MultipleCopiesError(withSeveralCopies.Volume));
         // A restore into a new copy has its own target node. Any other run of a volume uses the active copy's node.
         var restoresToNewCopy = run.LoadsNewCopy || (run.IsRestore && run.Settings.Command.IsEmpty);
@@ -76,15 +75,15 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
                 return Fail(problem);
             node = copy.NodeId;
         }
-        foreach (var entry in runs)
-            VolumeLocks.Lock(_volumes, ActiveCopies(entry), LockOf(entry));
+        foreach (var member in runs)
+            VolumeLocks.Lock(_volumes, ActiveCopies(member), LockOf(member));
         // A restore that has a group has already chosen its snapshots, so it skips the phase Preparing.
         return run is { IsRestore: true, Group.Length: > 0 }
             ? BeginDownload(runs)
-            : Enter(BackupPhase.Preparing, runs.Select(entry => entry with { NodeId = node }));
+            : Enter(BackupPhase.Preparing, runs.Select(member => member with { NodeId = node }));
     }
 
-    /// <summary>Call it once all runs of the group are in the phase <see cref="BackupPhase.Stopping"/>.</summary>
+    /// <summary>Stops the tasks and continues once they are down. All members must be in the phase Stopping.</summary>
     public ImmutableArray<Change> StopTasks()
     {
         if (Runs.Select(CopyProblemOf).FirstOrDefault(problem => problem is not null) is { } error)
@@ -113,8 +112,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return evictions;
         if (run.LoadsNewCopy)
             return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
-        foreach (var entry in Runs)
-            VolumeCutover.Complete(_volumes, NewCopyOf(entry)!, ActiveCopies(entry));
+        foreach (var member in Runs)
+            VolumeCutover.Complete(_volumes, NewCopyOf(member)!, ActiveCopies(member));
         return EndRestore(Runs);
     }
 
@@ -131,7 +130,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     /// <summary>Lets the tasks start once every volume of the group has its snapshot.</summary>
     public ImmutableArray<Change> EndSaving() =>
-        Runs.All(entry => entry.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
+        Runs.All(member => member.Snapshot.Length > 0) ? ReleaseAndEnter(BackupPhase.Pruning, Runs) : [];
 
     /// <summary>Advances the run after the restic command of its current phase has ended.</summary>
     /// <param name="listings">the snapshots of each volume, from <see cref="StepPlan"/></param>
@@ -169,27 +168,27 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             _ => throw new UnreachableException(),
         };
 
-        BackupRun WithPrunedSnapshots(BackupRun entry)
+        BackupRun WithPrunedSnapshots(BackupRun member)
         {
-            var listed = listings.Where(item => item.Volume == entry.Volume).SelectMany(item => item.Result.Snapshots);
+            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
             var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
                 .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
-            return entry.WithWarning(result.Warning)
+            return member.WithWarning(result.Warning)
                 with { Removed = state.Format < Formats.Version05 ? [] : [.. removed] };
         }
     }
 
-    /// <summary>Ends the group. A backup whose snapshots are saved has succeeded, even if the pruning fails.</summary>
+    /// <summary>Ends the group. A backup whose snapshots exist has succeeded, even if the pruning fails.</summary>
     /// <remarks>No restic command of the group may be running.</remarks>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
         ? ReleaseAndEnter(BackupPhase.Succeeded,
-            Runs.Select(r => r.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
-        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(r => r with { Error = error }));
+            Runs.Select(member => member.WithWarning($"old snapshots were not removed: {error}") with { Error = "" }))
+        : ReleaseAndEnter(BackupPhase.Failed, Runs.Select(member => member with { Error = error }));
 
-    private static VolumeLock LockOf(BackupRun entry) => new()
+    private static VolumeLock LockOf(BackupRun member) => new()
     {
-        Table = Table.BackupRuns, Operation = entry.IsFirst ? entry.Id : entry.Group,
-        Reason = entry.IsRestore ? "being restored" : "being backed up",
+        Table = Table.BackupRuns, Operation = member.IsFirst ? member.Id : member.Group,
+        Reason = member.IsRestore ? "being restored" : "being backed up",
     };
 
     private ImmutableArray<Change> RestartWithNewDataId(Volume emptied, string error)
@@ -226,16 +225,16 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         if (VolumeLocks.JobUsing(state, active.Where(IsReachable)) is { } job)
             return Wait($"the job {state.NameOf(job)} is using the volume");
-        var hold = LockOf(run);
+        var volumeLock = LockOf(run);
         if (!run.IsRestore && state.Format >= Formats.DataSafety)
-            hold = hold with { MaxDowntime = Runs.Min(entry => entry.Settings.MaxDowntime) };
-        var stop = VolumeLocks.Stop(
-            state, _volumes, active, hold, run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy, now);
+            volumeLock = volumeLock with { MaxDowntime = Runs.Min(member => member.Settings.MaxDowntime) };
+        var cause = run.IsRestore ? StopCause.Restore : StopCause.VolumeCopy;
+        var stop = VolumeLocks.Stop(state, _volumes, active, volumeLock, cause, now);
         if (stop.Waiting is { } reason)
             return Wait(reason);
         return RequeueIfVolumeAdded() ??
         [
-            .. Runs.Select(entry => Change.Update(entry with { StoppedAt = now, Waiting = "" })),
+            .. Runs.Select(member => Change.Update(member with { StoppedAt = now, Waiting = "" })),
             .. _volumes.Changes, .. stop.Changes,
         ];
     }
@@ -247,9 +246,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (run.IsRestore || state.Format < Formats.DataSafety)
             return null;
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveCopies(run)[0]);
-        return siblings.Except(Runs.Select(entry => entry.Volume)).Any()
+        return siblings.Except(Runs.Select(member => member.Volume)).Any()
             ? ReleaseAndEnter(
-                BackupPhase.Queued, Runs.Select(r => r with { Group = "", StoppedAt = null, Warning = "" }))
+                BackupPhase.Queued, Runs.Select(member => member with { Group = "", StoppedAt = null, Warning = "" }))
             : null;
     }
 
@@ -261,58 +260,58 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var entry in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithDataId(history)])
-            prepared.Add(PrepareBackup(entry, history, catalog, warnings));
+        foreach (var member in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithDataId(history)])
+            prepared.Add(PrepareBackup(member, history, catalog, warnings));
         var stopsTasks = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
         return Enter(stopsTasks ? BackupPhase.Precopying : BackupPhase.Saving,
-            prepared.Select(entry => entry.WithWarning(string.Join("; ", warnings.Distinct()))));
+            prepared.Select(member => member.WithWarning(string.Join("; ", warnings.Distinct()))));
     }
 
-    /// <summary>Sets the parent snapshot and the lineage of one volume's backup, and adds its warnings.</summary>
+    /// <summary>Sets the parent snapshot and the data ID of one volume's backup, and adds its warnings.</summary>
     private BackupRun PrepareBackup(
-        BackupRun entry, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
+        BackupRun member, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
     {
-        var (repository, listed) = (entry.Settings.Repository, history.ListingOf(entry.Volume)!.Result);
-        if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, entry.Volume).Any(earlier =>
+        var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
+        if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, member.Volume).Any(earlier =>
                 earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
-        var lineage = CheckDataId(entry, history, warnings);
+        var dataId = CheckDataId(member, history, warnings);
         // Only the snapshots of this cluster, and of the clusters that it was restored from, can be a parent.
-        var related = history.SnapshotsOf(entry.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
+        var related = history.SnapshotsOf(member.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
         if (related is [.., var newest] && history.Owners.HasDiverged(newest))
             warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
                 + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
         var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(run));
-        return entry with
+        return member with
         {
-            Parent = parent?.Id ?? "", DataId = lineage,
+            Parent = parent?.Id ?? "", DataId = dataId,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
     }
 
     /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
-    /// <returns>the lineage that is accepted as the volume's data; empty unless there is exactly one copy</returns>
-    private string CheckDataId(BackupRun entry, SnapshotHistory history, List<string> warnings)
+    /// <returns>the ID of the volume's accepted data; empty unless there is exactly one copy</returns>
+    private string CheckDataId(BackupRun member, SnapshotHistory history, List<string> warnings)
     {
-        Volume?[] copies = run.Replica is null ? [.. ActiveCopies(entry)] : [new ReplicaRun(state, entry).Copy];
+        Volume?[] copies = run.Replica is null ? [.. ActiveCopies(member)] : [new ReplicaRun(state, member).Copy];
         if (copies is not [{ } copy])
             return "";
-        var lineage = entry.AcceptsData
+        var dataId = member.AcceptsData
             ? copy.DataId
-            : history.AcceptanceOf(entry.Volume).AcceptedDataId(copy, entry.Settings.Repository);
-        if (lineage != copy.DataId)
-            warnings.Add(ReplacedWarning(entry));
+            : history.AcceptanceOf(member.Volume).AcceptedDataId(copy, member.Settings.Repository);
+        if (dataId != copy.DataId)
+            warnings.Add(ReplacedWarning(member));
         var isDump = SnapshotNames.KindOf(run) == SnapshotNames.Dump;
         if (!isDump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
             warnings.Add(unsaved);
-        return lineage;
+        return dataId;
     }
 
-    private static string ReplacedWarning(BackupRun entry) => RunGroups.ErrorOf(entry,
+    private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
         $"{ReleasedTexts.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
         + "or accept the current data with swarmnet volume backup --accept "
-        + BackupCatalog.Arguments(entry.Namespace, entry.Volume));
+        + BackupCatalog.Arguments(member.Namespace, member.Volume));
 
     private ImmutableArray<Change> BeginRestore(SnapshotHistory history)
     {
@@ -335,8 +334,8 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         if (state.Node(run.NodeId!.Value) is not { } node)
             return Fail("the node was removed");
-        foreach (var entry in runs)
-            VolumeCutover.Begin(_volumes, EngineNames.Of(entry.Namespace, entry.Volume), node, LockOf(entry));
+        foreach (var member in runs)
+            VolumeCutover.Begin(_volumes, EngineNames.Of(member.Namespace, member.Volume), node, LockOf(member));
         return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
@@ -354,18 +353,18 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private ImmutableArray<Change> EndRestore(BackupRun[] runs)
     {
-        foreach (var entry in runs)
-            if (entry.DataId.Length > 0 && ActiveCopies(entry) is [var copy] && copy.NodeId == entry.NodeId)
-                _volumes.Put(copy with { Origin = entry.DataId });
+        foreach (var member in runs)
+            if (member.DataId.Length > 0 && ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
+                _volumes.Put(copy with { Origin = member.DataId });
         return ReleaseAndEnter(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
     }
 
-    private BackupRun WithUndoAdvice(BackupRun entry)
+    private BackupRun WithUndoAdvice(BackupRun member)
     {
-        var earlier = state.Volumes.StartingWith($"{EngineNames.Of(entry.Namespace, entry.Volume)}/")
-            .Select(row => row.Value).FirstOrDefault(copy => IsLockedBy(copy, entry) && IsReachable(copy)
-                && CopiesOf(entry).Any(updated => updated.Key == copy.Key && updated.IsStale));
-        return earlier is null || state.Format < Formats.Version05 ? entry : entry with
+        var storedCopies = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/");
+        var earlier = storedCopies.Select(pair => pair.Value).FirstOrDefault(copy => IsLockedBy(copy, member)
+            && IsReachable(copy) && CopiesOf(member).Any(updated => updated.Key == copy.Key && updated.IsStale));
+        return earlier is null || state.Format < Formats.Version05 ? member : member with
         {
             Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
                 + $"--node {earlier.Hostname} --copy {earlier.EngineName} {EngineNames.Arguments(earlier.Name)}",
@@ -373,29 +372,29 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     }
 
     /// <returns>why the copy that the run reads or writes is unusable; null if it is usable</returns>
-    private string? CopyProblemOf(BackupRun entry)
+    private string? CopyProblemOf(BackupRun member)
     {
-        if (entry.IsRestore)
-            return NewCopyOf(entry) is { } target && IsReachable(target)
+        if (member.IsRestore)
+            return NewCopyOf(member) is { } target && IsReachable(target)
                 ? null
                 : "the node with the restored copy is unavailable";
-        return ActiveCopies(entry) is [var copy] && IsLockedBy(copy, entry) && copy.NodeId == entry.NodeId
+        return ActiveCopies(member) is [var copy] && IsLockedBy(copy, member) && copy.NodeId == member.NodeId
             ? NodeProblemOf(state.Node(copy.NodeId), copy.Hostname)
             : "the volume was replaced during the backup";
     }
 
-    private IReadOnlyList<Volume> CopiesOf(BackupRun entry) =>
-        entry.IsCluster ? [] : _volumes.CopiesOf(EngineNames.Of(entry.Namespace, entry.Volume));
+    private IReadOnlyList<Volume> CopiesOf(BackupRun member) =>
+        member.IsCluster ? [] : _volumes.CopiesOf(EngineNames.Of(member.Namespace, member.Volume));
 
-    private Volume[] ActiveCopies(BackupRun entry) => [.. CopiesOf(entry).Where(copy => copy.IsActive)];
+    private Volume[] ActiveCopies(BackupRun member) => [.. CopiesOf(member).Where(copy => copy.IsActive)];
 
-    private Volume? NewCopyOf(BackupRun entry) =>
-        CopiesOf(entry).FirstOrDefault(copy => copy.IsIncomplete && IsLockedBy(copy, entry));
+    private Volume? NewCopyOf(BackupRun member) =>
+        CopiesOf(member).FirstOrDefault(copy => copy.IsIncomplete && IsLockedBy(copy, member));
 
     private bool IsReachable(Volume copy) => state.Node(copy.NodeId) is { IsDown: false };
 
     private string? LockConflictOf(BackupRun[] runs) => runs
-        .SelectMany(entry => CopiesOf(entry).Where(copy => !IsLockedBy(copy, entry)))
+        .SelectMany(member => CopiesOf(member).Where(copy => !IsLockedBy(copy, member)))
         .Select(VolumeLocks.ReasonOf).FirstOrDefault(text => text is not null);
 
     /// <summary>Enters the phase, releases the group's locks, and completes or undoes the load of a dump.</summary>
@@ -406,23 +405,24 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             taskChanges = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _volumes, loading, now)
                 : DumpLoads.Undo(state, _volumes, loading, now);
-        foreach (var copy in Runs.SelectMany(r => CopiesOf(r).Where(copy => IsLockedBy(copy, r))).ToArray())
+        var locked = Runs.SelectMany(member => CopiesOf(member).Where(copy => IsLockedBy(copy, member))).ToArray();
+        foreach (var copy in locked)
             VolumeLocks.Release(_volumes, copy);
-        return Enter(phase, runs.Select(entry => WithOutcome(entry, hasFailed: phase == BackupPhase.Failed)))
+        return Enter(phase, runs.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
             .AddRange(taskChanges).AddRange(ScratchServices.Remove(state, run));
     }
 
     /// <summary>Records the details of a failure, and the downtime. Pruning does not count as downtime.</summary>
-    private BackupRun WithOutcome(BackupRun entry, bool hasFailed)
+    private BackupRun WithOutcome(BackupRun member, bool hasFailed)
     {
         if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
-            entry = entry.WithWarning(
+            member = member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data");
         if (hasFailed && run.IsRestore && state.Format >= Formats.Version05)
-            entry = entry with { FailedIn = run.Phase };
+            member = member with { FailedIn = run.Phase };
         return run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
-            ? entry with { Downtime = now - stopped }
-            : entry;
+            ? member with { Downtime = now - stopped }
+            : member;
     }
 
     private ImmutableArray<Change> Enter(BackupPhase phase, IEnumerable<BackupRun> runs)

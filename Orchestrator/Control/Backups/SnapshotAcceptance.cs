@@ -6,10 +6,10 @@ namespace Orchestrator.Control.Backups;
 /// Keeps backups of an accidentally replaced volume, such as an empty one, from superseding its good backups. Pure.
 /// </summary>
 /// <remarks>
-/// A lineage is the ID of a volume's data. It changes when the volume is replaced, and each snapshot has it as a tag.
-/// Snapshots of a new lineage are marked as replaced until a user accepts it, with <c>--accept</c> or by restoring one.
-/// Snapshots from before version 0.4 are untagged. Their status is inferred from past backup runs and from the copy,
-/// which is the record of the volume on its node.
+/// Each snapshot is tagged with the volume's data ID, which changes when the volume is replaced. Snapshots with a new
+/// data ID are marked as replaced until a user accepts that data, with <c>--accept</c> or by restoring one of them.
+/// Snapshots from before version 0.4 are untagged, so their status is inferred from past backup runs and from the
+/// node's copy of the volume.
 /// </remarks>
 public sealed class SnapshotAcceptance
 {
@@ -63,23 +63,23 @@ public sealed class SnapshotAcceptance
 
     public bool IsReplaced(ResticSnapshot snapshot) => _replaced.Contains(snapshot.Id);
 
-    /// <summary>The volume kept its lineage but lost all its files, and no backup has accepted that.</summary>
+    /// <summary>Whether the volume kept its data ID but lost all its files, and no user has accepted that.</summary>
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
-    /// <summary>Restoring a replaced snapshot accepts its lineage, unless it is a safety snapshot for undo.</summary>
+    /// <summary>Restoring a replaced snapshot accepts its data ID, unless it was taken just before a restore.</summary>
     public string DataIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.DataIdOf(
         IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
-    /// <summary>The lineage of the accepted data. If the copy has another one, the volume was replaced.</summary>
+    /// <summary>The ID of the accepted data. If the copy has another data ID, the volume was replaced.</summary>
     public string AcceptedDataId(Volume copy, BackupRepository repository)
     {
         var last = LastAccepted;
         if (last is not null && SnapshotNames.HasDataId(last))
             return SnapshotNames.DataIdOf(last);
         if (last is not null)
-            return HasDataOfUntagged(copy, last) ? copy.DataId : SnapshotNames.DataIdOf(last);
+            return StillContainsDataOf(copy, last) ? copy.DataId : SnapshotNames.DataIdOf(last);
         // No snapshot is accepted. After a failover, a repository in a local folder lacks the earlier snapshots.
-        return _snapshots.Select(SnapshotNames.ReplacedDataIdOf).LastOrDefault(lineage => lineage is not null)
+        return _snapshots.Select(SnapshotNames.ReplacedDataIdOf).LastOrDefault(dataId => dataId is not null)
             ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.DataId
             ?? copy.DataId;
     }
@@ -87,9 +87,9 @@ public sealed class SnapshotAcceptance
     /// <summary>Whether this cluster took it, or an ancestor: a cluster that this one was restored from.</summary>
     private bool IsFromOwnCluster(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
-    /// <summary>Whether the volume was not replaced since the snapshot. The lineage of the last successful run decides.
-    /// Without such a run, the copy must not be newer than the snapshot.</summary>
-    private bool HasDataOfUntagged(Volume copy, ResticSnapshot untagged)
+    /// <summary>Whether the copy still contains the data of an untagged snapshot. The last successful run's data ID
+    /// decides. Without such a run, the copy must not be newer than the snapshot.</summary>
+    private bool StillContainsDataOf(Volume copy, ResticSnapshot untagged)
     {
         if (!IsFromOwnCluster(untagged)
             || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.DataIdOf(s) == copy.DataId))
@@ -100,7 +100,7 @@ public sealed class SnapshotAcceptance
     private IEnumerable<ResticSnapshot> InferUntaggedReplaced()
     {
         var reported = Untagged.Where(WasReportedAsReplaced).ToList();
-        return reported.Concat(reported.Count > 0 ? UntaggedOfReplacement() : []).Concat(UntaggedAfterAccepted());
+        return reported.Concat(reported.Count > 0 ? UntaggedSinceReplacement() : []).Concat(UntaggedAfterAccepted());
     }
 
     private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasDataId(s));
@@ -108,21 +108,21 @@ public sealed class SnapshotAcceptance
     private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
         !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && ReleasedTexts.FoundReplacedVolume(run));
 
-    /// <summary>If the volume still holds the replacement data, every untagged snapshot since its creation is marked.
-    /// The runs that reported those snapshots may have been pruned.</summary>
-    private IEnumerable<ResticSnapshot> UntaggedOfReplacement() =>
+    /// <summary>If the volume still contains unaccepted data, returns every untagged snapshot since its creation. The
+    /// runs that reported those snapshots as replaced may have been deleted from the history.</summary>
+    private IEnumerable<ResticSnapshot> UntaggedSinceReplacement() =>
         _copy is { Origin: "" } copy && _succeededRuns[^1].DataId != copy.DataId
             ? Untagged.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
-    /// <summary>A snapshot's "replaces" tag, or a restored volume's lineage, identifies an accepted snapshot. The
-    /// untagged snapshots between that one and the tagged snapshot or the restore are marked as replaced.</summary>
+    /// <summary>A snapshot's "replaces" tag, or a restored volume's data ID, identifies an accepted snapshot. Returns
+    /// the untagged snapshots after the accepted one, up to the tagged snapshot or the restore.</summary>
     private IEnumerable<ResticSnapshot> UntaggedAfterAccepted() => _snapshots
         .DistinctBy(SnapshotNames.ReplacedDataIdOf)
         .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedDataIdOf(later), later.Time))
         .Concat(_copy is null ? [] : UntaggedBetween(_copy.DataId, _copy.Meta.CreatedAt));
 
-    /// <param name="lineage">identifies the snapshot to start after: each untagged one has a unique lineage</param>
-    private IEnumerable<ResticSnapshot> UntaggedBetween(string? lineage, DateTimeOffset end) =>
-        Untagged.SkipWhile(s => SnapshotNames.DataIdOf(s) != lineage).Skip(1).Where(s => s.Time < end);
+    /// <param name="dataId">identifies the snapshot to start after: each untagged one has a unique data ID</param>
+    private IEnumerable<ResticSnapshot> UntaggedBetween(string? dataId, DateTimeOffset end) =>
+        Untagged.SkipWhile(s => SnapshotNames.DataIdOf(s) != dataId).Skip(1).Where(s => s.Time < end);
 }

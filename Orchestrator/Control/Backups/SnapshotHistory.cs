@@ -4,15 +4,15 @@ namespace Orchestrator.Control.Backups;
 
 public sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
-/// <summary>Decides which restic snapshots are valid, for restore and retention. Volumes that are backed up while their
-/// tasks are stopped together form a consistency group, and are each other's partners. A volume is replaced if it got
-/// other data, as after a reset, and emptied if it lost all its files; see <see cref="SnapshotAcceptance"/>. Pure.</summary>
+/// <summary>Decides which restic snapshots are valid, for restore and retention. Sibling volumes are backed up as a
+/// consistency group, during one stop of their tasks. A volume counts as replaced if it got other data, as after a
+/// reset, and as emptied if it lost all its files; see <see cref="SnapshotAcceptance"/>. Pure.</summary>
 public sealed class SnapshotHistory
 {
     private readonly Dictionary<string, VolumeSnapshots> _listings = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SnapshotAcceptance> _acceptances = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Volume, string? Group), ResticSnapshot> _byGroup = [];
-    private readonly HashSet<string> _failed = [];
+    private readonly HashSet<string> _failedIds = [];
 
     public SnapshotHistory(StateSnapshot state, string ns, IEnumerable<VolumeSnapshots> listings)
     {
@@ -28,7 +28,7 @@ public sealed class SnapshotHistory
             {
                 _byGroup[(volume, SnapshotNames.GroupOf(snapshot))] = snapshot;
                 if (failures.Any(run => SnapshotNames.BelongsTo(snapshot, run)))
-                    _failed.Add(snapshot.Id);
+                    _failedIds.Add(snapshot.Id);
             }
         }
     }
@@ -44,26 +44,26 @@ public sealed class SnapshotHistory
 
     public bool IsOwn(ResticSnapshot snapshot) => Owners.IsOwn(snapshot);
 
-    /// <returns>the partner's snapshot in the same consistency group; null if it is missing</returns>
-    public ResticSnapshot? SiblingSnapshotOf(ResticSnapshot snapshot, string partner) =>
-        SnapshotNames.GroupOf(snapshot) is { } groupId ? _byGroup.GetValueOrDefault((partner, groupId)) : null;
+    /// <returns>the sibling's snapshot in the same consistency group; null if it is missing</returns>
+    public ResticSnapshot? SiblingSnapshotOf(ResticSnapshot snapshot, string sibling) =>
+        SnapshotNames.GroupOf(snapshot) is { } groupId ? _byGroup.GetValueOrDefault((sibling, groupId)) : null;
 
     /// <returns>why it is not restored by default, as text to follow "snapshot ID"; null if it is valid</returns>
     public string? DefectOf(string volume, ResticSnapshot snapshot)
     {
-        if (_failed.Contains(snapshot.Id))
+        if (_failedIds.Contains(snapshot.Id))
             return "is from a backup that failed";
         if (SnapshotNames.IsSafetySnapshot(snapshot))
             return "was taken just before a restore";
         if (_acceptances[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
-        // Skip partners without any snapshot: their repository is unknown or unreadable, so the group may be complete.
-        foreach (var partner in SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
+        // Skip siblings without any snapshot: their repository is unknown or unreadable, so the group may be complete.
+        foreach (var sibling in SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
         {
-            if (SiblingSnapshotOf(snapshot, partner) is not { } match)
-                return $"has no snapshot of volume {partner} from the same stop";
-            if (_acceptances[partner].IsReplaced(match))
-                return $"was taken after volume {partner} was replaced";
+            if (SiblingSnapshotOf(snapshot, sibling) is not { } match)
+                return $"has no snapshot of volume {sibling} from the same stop";
+            if (_acceptances[sibling].IsReplaced(match))
+                return $"was taken after volume {sibling} was replaced";
         }
         return EmptiedIn(volume, snapshot) is [var emptied, ..]
             ? $"was taken after volume {emptied} was emptied"
@@ -74,10 +74,10 @@ public sealed class SnapshotHistory
     /// whether that was intended.</summary>
     public bool IsAfterDataLoss(string volume, ResticSnapshot snapshot)
     {
-        if (_failed.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
+        if (_failedIds.Contains(snapshot.Id) || SnapshotNames.IsSafetySnapshot(snapshot))
             return false;
-        var partners = SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
-        return partners.All(partner => SiblingSnapshotOf(snapshot, partner) is not null)
+        var siblings = SnapshotNames.SiblingsOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty);
+        return siblings.All(sibling => SiblingSnapshotOf(snapshot, sibling) is not null)
             && DefectOf(volume, snapshot) is not null;
     }
 

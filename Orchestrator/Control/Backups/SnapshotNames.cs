@@ -2,9 +2,8 @@ namespace Orchestrator.Control.Backups;
 
 /// <summary>
 /// The host names, tags and file names of restic snapshots. Users rely on them with plain restic: never change one.
-/// A copy is a volume's data on one node. A lineage identifies the data: a move keeps it, and a reset to an empty
-/// volume starts a new one. A consistency group is the snapshots taken during one stop of the tasks. Each of them has
-/// the group's <c>set=</c> tag, and a <c>with=</c> tag for each partner (each other volume of the group).
+/// Volumes that are backed up during one stop of their tasks form a consistency group. Each of their snapshots has the
+/// group's <c>set=</c> tag, and a <c>with=</c> tag for each sibling volume.
 /// </summary>
 public static class SnapshotNames
 {
@@ -18,7 +17,7 @@ public static class SnapshotNames
 
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
-    private const string DataIdPrefix = "lineage=";
+    private const string DataIdPrefix = "lineage="; // a move keeps a volume's data ID; a reset changes it
     private const string ReplacesPrefix = "replaces=";
     private const string SiblingPrefix = "with=";
     private const string AcceptedTag = "accepted";
@@ -53,8 +52,8 @@ public static class SnapshotNames
 
     public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
 
-    /// <summary>Partner tags come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
-    /// <param name="copy">the saved volume on its node; null for the cluster state</param>
+    /// <summary>Sibling tags come last, because agents before 0.4 list only 8 tags of up to 64 characters.</summary>
+    /// <param name="copy">the node's copy of the volume that is backed up; null for the cluster state</param>
     public static ImmutableArray<string> TagsOf(BackupRun run, Cluster cluster, Volume? copy, BackupRun[] runs)
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
@@ -69,7 +68,7 @@ public static class SnapshotNames
         return [.. tags, .. runs.Where(other => other.Id != run.Id).Select(other => SiblingPrefix + other.Volume)];
     }
 
-    /// <summary>Whether the run saved or restores this snapshot. A run may store only a prefix of the ID.</summary>
+    /// <summary>Whether the run created or restores this snapshot. A run may store only a prefix of the ID.</summary>
     public static bool BelongsTo(ResticSnapshot snapshot, BackupRun run) =>
         run.Snapshot.Length > 0 && snapshot.Id.StartsWith(run.Snapshot, StringComparison.Ordinal);
 
@@ -80,21 +79,21 @@ public static class SnapshotNames
 
     public static bool HasDataId(ResticSnapshot snapshot) => ValuesOf(snapshot, DataIdPrefix).Any();
 
-    /// <summary>A snapshot from before version 0.4 has no lineage tag, so a prefix of its own ID is used.</summary>
+    /// <summary>A snapshot from before version 0.4 has no data ID tag, so a prefix of its own ID is used.</summary>
     public static string DataIdOf(ResticSnapshot snapshot) => ValuesOf(snapshot, DataIdPrefix).FirstOrDefault()
         ?? snapshot.Id[..Math.Min(DataIdLength, snapshot.Id.Length)];
 
-    /// <returns>the lineage of the last known good data, if the snapshot's lineage differs; otherwise null</returns>
+    /// <returns>the ID of the last known good data, if the snapshot has another data ID; otherwise null</returns>
     public static string? ReplacedDataIdOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 
-    /// <returns>the snapshot's consistency group; null for a volume that was saved alone</returns>
+    /// <returns>the snapshot's consistency group; null for a volume that was backed up alone</returns>
     public static string? GroupOf(ResticSnapshot snapshot) => ValuesOf(snapshot, GroupPrefix).FirstOrDefault();
 
-    /// <summary>The volume names have no namespace prefix.</summary>
+    /// <summary>The other volumes of the snapshot's consistency group, without namespace prefixes.</summary>
     public static IEnumerable<string> SiblingsOf(ResticSnapshot snapshot) => ValuesOf(snapshot, SiblingPrefix);
 
-    /// <summary>Whether the group is larger than its partner tags imply, because an old agent truncated them.</summary>
+    /// <summary>Whether the group is larger than its sibling tags imply, because an old agent truncated them.</summary>
     public static bool HasUnlistedSiblings(ResticSnapshot snapshot) =>
         GroupOf(snapshot)?.EndsWith($"/{SiblingsOf(snapshot).Count() + 1}", StringComparison.Ordinal) == false;
 

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides which backup snapshots expire. Volumes that are backed up together (a consistency group) are each
-/// other's partners. A snapshot is kept as long as a partner's snapshot from the same backup is kept. Pure.</summary>
+/// <summary>Decides which backup snapshots expire. Sibling volumes are backed up together as a consistency group, so a
+/// snapshot is kept as long as a sibling's snapshot from the same backup is kept. Pure.</summary>
 /// <param name="rulesOf">returns a volume's retention rules; null if the volume has no backup policy</param>
 internal sealed class SnapshotRetention(
     SnapshotHistory history, Func<string, BackupRetention?> rulesOf, DateTimeOffset now)
@@ -12,12 +12,12 @@ internal sealed class SnapshotRetention(
     private const int DaysPerWeek = 7;
     private const int MonthsPerYear = 12;
 
-    private readonly Dictionary<string, HashSet<string>> _kept = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, HashSet<string>> _keptIdsByVolume = new(StringComparer.Ordinal);
 
     /// <summary>The snapshots to delete, oldest first. Snapshots that another cluster took never expire.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
         history.IsOwn(snapshot) && !KeptIdsOf(volume).Contains(snapshot.Id)
-        && !SnapshotNames.SiblingsOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
+        && !SnapshotNames.SiblingsOf(snapshot).Any(sibling => IsNeededBy(sibling, snapshot)));
 
     /// <summary>Like <c>restic forget</c>, keeps the newest snapshot of each of the last N non-empty periods.</summary>
     private static IEnumerable<ResticSnapshot> Retain(BackupRetention rules, IReadOnlyList<ResticSnapshot> newestFirst)
@@ -36,24 +36,24 @@ internal sealed class SnapshotRetention(
             newestFirst.DistinctBy(snapshot => periodOf(snapshot.Time.UtcDateTime)).Take(count);
     }
 
-    private bool IsNeededBy(string partner, ResticSnapshot snapshot)
+    private bool IsNeededBy(string sibling, ResticSnapshot snapshot)
     {
-        if (rulesOf(partner) is null)
+        if (rulesOf(sibling) is null)
             return false;
-        // If the partner's snapshots could not be listed, assume that it is needed.
-        return history.ListingOf(partner) is not { Result.Error: "" }
-            || (history.SiblingSnapshotOf(snapshot, partner) is { } match && KeptIdsOf(partner).Contains(match.Id));
+        // If the sibling's snapshots could not be listed, assume that it is needed.
+        return history.ListingOf(sibling) is not { Result.Error: "" }
+            || (history.SiblingSnapshotOf(snapshot, sibling) is { } match && KeptIdsOf(sibling).Contains(match.Id));
     }
 
     private HashSet<string> KeptIdsOf(string volume)
     {
-        if (_kept.TryGetValue(volume, out var kept))
+        if (_keptIdsByVolume.TryGetValue(volume, out var kept))
             return kept;
         var rules = rulesOf(volume) ?? new BackupRetention();
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
         // The rules are applied separately to the snapshots without defects, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
-        // Each reset of a volume starts a new lineage. A lineage newer than the last good snapshot may hold real data.
+        // Each reset gives the volume a new data ID. Data written after the last good snapshot may be valuable too.
         var newestPerDataId = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasDataId).DistinctBy(SnapshotNames.DataIdOf);
         // An emptied volume counts as data loss, so keep the snapshot that records that the user has accepted it.
@@ -61,6 +61,6 @@ internal sealed class SnapshotRetention(
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
             [.. Retain(rules, good), .. Retain(rules, all), .. newestPerDataId, .. acceptedEmpty, .. recent];
-        return _kept[volume] = [.. snapshots.Select(item => item.Id)];
+        return _keptIdsByVolume[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

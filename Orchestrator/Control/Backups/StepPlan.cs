@@ -4,21 +4,21 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>One request of a step. The executor adds the repository's secrets, and sets the result.</summary>
+/// <summary>One restic request. The caller adds the repository's secrets, executes it, and sets the result.</summary>
 public sealed class StepCall(BackupRepository repository, ResticStreamRequest request)
 {
     public BackupRepository Repository { get; } = repository;
 
     public ResticStreamRequest Request { get; } = request;
 
-    /// <summary>Set for the safety dump before a restore, which may fail because the data is often damaged.</summary>
+    /// <summary>Set only for the safety dump before a restore, which may fail because the data is damaged.</summary>
     public BackupSettings? UndoSettings { get; init; }
 
     public ResticResult Result { get; set; } = new();
 }
 
-/// <summary>Plans the restic requests for the current phase of a backup or restore. Volumes that are saved together
-/// form a group, with one <see cref="BackupRun"/> each. Pure; one instance per attempt.</summary>
+/// <summary>Plans the restic requests for the current phase of a backup or restore. Volumes that are backed up together
+/// form a consistency group, with one <see cref="BackupRun"/> each. Pure; one instance per attempt.</summary>
 public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -42,7 +42,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <inheritdoc cref="Result"/>
     public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
-    /// <summary>The volume on the run's node that this phase reads from or restores into.</summary>
+    /// <summary>The node's copy of the volume that this phase reads from or restores into.</summary>
     /// <exception cref="StorageException">the run no longer has the lock on that volume</exception>
     public Volume Copy => run.Replica is not null
         ? new ReplicaRun(state, run).RequireCopy()
@@ -77,17 +77,17 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>Saves or restores the data. An in-place restore of a dump first takes a safety dump for undo.</summary>
+    /// <summary>Backs up or restores the data. An in-place restore of a dump first dumps the current data.</summary>
     private IEnumerable<StepCall> Transfer()
     {
         var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
         var call = new StepCall(run.Settings.Repository, TransferRequest(operation, copy));
-        var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? SafetyDumpCall(copy!) : null;
-        if (undo is not null)
-            yield return undo;
+        var safetyDump = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? SafetyDumpCall(copy!) : null;
+        if (safetyDump is not null)
+            yield return safetyDump;
         yield return call;
-        Result = undo is null ? call.Result : WithUndoHint(call.Result, undo.Result);
+        Result = safetyDump is null ? call.Result : WithUndoHint(call.Result, safetyDump.Result);
     }
 
     /// <param name="copy">null if the run is for the cluster state instead of a volume</param>
@@ -124,17 +124,17 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return new StepCall(settings.Repository, request) { UndoSettings = settings };
     }
 
-    private static ResticResult WithUndoHint(ResticResult load, ResticResult saved)
+    private static ResticResult WithUndoHint(ResticResult load, ResticResult safetyDump)
     {
-        if (saved.Error.Length == 0)
-            return load with { Note = $"to undo the restore, restore snapshot {saved.Snapshot[..8]}" };
-        var warning = $"the earlier data could not be saved first ({saved.Error})";
+        if (safetyDump.Error.Length == 0)
+            return load with { Note = $"to undo the restore, restore snapshot {safetyDump.Snapshot[..8]}" };
+        var warning = $"the earlier data could not be saved first ({safetyDump.Error})";
         return load with { Warning = load.Warning.Length > 0 ? $"{warning}; {load.Warning}" : warning };
     }
 
     private Volume LockedVolume(Func<Volume, bool> matches) => state.Volumes
         .StartingWith($"{EngineNames.Of(run.Namespace, run.Volume)}/{run.NodeId?.Value}/")
-        .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsLockedBy(copy, run) && matches(copy))
+        .Select(pair => pair.Value).FirstOrDefault(copy => RunTransitions.IsLockedBy(copy, run) && matches(copy))
         ?? throw StorageException.Conflict("the volume was replaced meanwhile");
 
     /// <summary>Lists the snapshots of each volume in the group. The calls are sequential, because two concurrent
@@ -160,8 +160,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    /// <summary>Lists the snapshots of volumes outside the group that were once saved together with its volumes. A
-    /// failure is stored in that volume's listing, and does not fail the phase.</summary>
+    /// <summary>Lists the snapshots of volumes outside the group that were once backed up with its volumes. A failure
+    /// is stored in that volume's listing, and does not fail the phase.</summary>
     private IEnumerable<StepCall> ListRelatedVolumes()
     {
         var relatedVolumes = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
@@ -226,8 +226,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
         // Never expire the new snapshot, which looks old if the node's clock is behind.
         var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.BelongsTo(item, member));
-        if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
-            || node.Abilities.HasFlag(AgentAbilities.DataSafety))
+        var node = run.NodeId is { } id ? state.Node(id)?.Description : null;
+        if (node is null || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxSnapshotsToForget).Select(item => item.Id)] };
         // A version 0.3 agent supports only restic's retention, which ignores groups, wiped volumes and minimum age.
         if (expired.Any())

@@ -9,8 +9,8 @@ namespace Orchestrator.Control.Backups;
 /// Finds siblings: volumes that the same task writes to, and that are therefore backed up together. It examines service
 /// specs as well as tasks, so it also works at zero replicas and for volumes that do not exist yet. Pure.
 /// </summary>
-/// <remarks>A copy is a volume's data on one node, and records the slots (replicas, such as <c>db.1</c>) that use it.
-/// Volume names in parameters and results have no namespace prefix.</remarks>
+/// <remarks>A node's copy of a volume records the slots (replicas, such as <c>db.1</c>) that use it. Volume names in
+/// parameters and results have no namespace prefix.</remarks>
 public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
 {
     private readonly BackupCatalog _catalog = new(state);
@@ -69,8 +69,8 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     }
 
     private static string[] WritableNames(ImmutableArray<VolumeMount> mounts) => mounts
-        .Where(entry => !entry.Mount.ReadOnly && VolumeMounts.IsLocal(entry.Mount))
-        .Select(entry => EngineNames.DisplayName(entry.Name)).ToArray();
+        .Where(mount => !mount.Mount.ReadOnly && VolumeMounts.IsLocal(mount.Mount))
+        .Select(mount => EngineNames.DisplayName(mount.Name)).ToArray();
 
     /// <summary>The slots (replicas) whose spec mounts the volume, each with all its mounts.</summary>
     private IEnumerable<(Service Service, ImmutableArray<VolumeMount> Mounts)> SlotsMounting(string volume)

@@ -15,7 +15,7 @@ internal static class BackupEvents
         var old = batch.Before.All(StoredKinds.BackupRuns).GetValueOrDefault(change.Key);
         if (change.Value is not BackupRun run || old?.IsFinished == run.IsFinished)
             return;
-        var attributes = Of(run.Namespace, run.Volume).Add("operation", run.IsRestore ? "restore" : "backup");
+        var attributes = AttributesOf(run.Namespace, run.Volume).Add("operation", run.IsRestore ? "restore" : "backup");
         if (!run.IsFinished)
             Add("start", attributes);
         else if (run.Phase == BackupPhase.Failed)
@@ -35,13 +35,14 @@ internal static class BackupEvents
         var isUpdate = old is not null && next is not null;
         if (!isUpdate && (old ?? next) is { } policy)
         {
-            var named = Of(policy.Namespace, policy.Volume);
+            var named = AttributesOf(policy.Namespace, policy.Volume);
             batch.Add(Table.BackupPolicies, old is null ? "create" : "remove", named["name"], named);
         }
-        foreach (var attributes in (next?.Overdue ?? []).Except(old?.Overdue ?? []).Select(v => Of(next!.Namespace, v)))
+        var newlyOverdue = (next?.Overdue ?? []).Except(old?.Overdue ?? []);
+        foreach (var attributes in newlyOverdue.Select(volume => AttributesOf(next!.Namespace, volume)))
             batch.Add(Table.BackupRuns, "overdue", attributes["name"], attributes);
     }
 
-    private static Attributes Of(string ns, string volume) =>
+    private static Attributes AttributesOf(string ns, string volume) =>
         StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume).WithNamespace(ns);
 }

@@ -20,16 +20,16 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// <summary>The member's identity and its last saved hard state.</summary>
     public StoredMember Member { get; private set; } = context.Member;
 
-    /// <summary>Oldest entry on the disk; one more than the last when there is none.</summary>
+    /// <summary>The index of the oldest entry on disk; <see cref="LastIndex"/> + 1 if the log is empty.</summary>
     public ulong FirstIndex => context.Log.FirstIndex;
 
     public ulong LastIndex => context.Log.LastIndex;
 
-    /// <summary>A file may still be encrypted with an old key.</summary>
+    /// <summary>Whether a file may still be encrypted with a key from before the last key rotation.</summary>
     /// <remarks>Two more snapshots with <see cref="RemoveThrough"/> and one new entry remove all such files.</remarks>
     public bool HasOldKeys => context.Env.Keys.HasOld;
 
-    /// <summary>Id of the key that new files get.</summary>
+    /// <summary>The ID of the key that encrypts new files.</summary>
     public ulong KeyId => context.Env.Keys.Active.Id;
 
     /// <summary>When a key was last created or deleted.</summary>
@@ -57,7 +57,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
         RaftStorageOptions options, StoredSnapshot snapshot, ILogDisk disk, Action<Span<byte>> random) =>
         new StorageOpener(options, disk, random).Create(snapshot);
 
-    /// <summary>Returns when the whole flush is durable.</summary>
+    /// <summary>Persists a batch of snapshot data, hard state and log entries. Returns once it is durable.</summary>
     /// <returns>the installed snapshot, if any, from which the state machine must be restored</returns>
     /// <exception cref="LogException">no part of the flush may be acknowledged, now or later</exception>
     internal StoredSnapshot? Save(Flush flush)
@@ -87,7 +87,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     internal ChunkData? ReadChunk(LogPosition position, long offset, int max) =>
         _reads.Read(position, offset, max);
 
-    /// <summary>The durable bytes of that snapshot, including those from before a restart; 0 if none.</summary>
+    /// <summary>How many bytes of an incoming snapshot are on disk, including those from before a restart.</summary>
     public long ReceivedSoFar(LogPosition position) => _received?.Position == position ? _received.Length : 0;
 
     /// <summary>Deletes segments with no entry above the index, unless recovery may need them.</summary>
@@ -116,7 +116,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     /// deletes the other group's files.
     /// </remarks>
     /// <param name="member">its membership has a new incarnation, which distinguishes the two groups' files</param>
-    /// <param name="state">with every entry of the log applied, and one more</param>
+    /// <param name="state">writes the state after all log entries, plus one further entry, were applied</param>
     public void ForceNewGroup(NewMember member, Action<IBufferWriter<byte>> state)
     {
         BeginWrite(); // never reset: the open files belong to the old group
@@ -193,8 +193,8 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
             received.Delete(); // a newer snapshot has superseded it, and it would keep its key in use
             _received = null;
         }
-        context.Snapshots.WithKeyIds(ofSnapshots => context.Env.Keys.Retain(
-            ofSnapshots.Concat(context.Log.KeyIds).Append(_received?.KeyId ?? 0).ToHashSet()));
+        context.Snapshots.WithKeyIds(snapshotKeyIds => context.Env.Keys.Retain(
+            snapshotKeyIds.Concat(context.Log.KeyIds).Append(_received?.KeyId ?? 0).ToHashSet()));
     }
 }
 

@@ -12,107 +12,107 @@ internal static class BackupProgress
     private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
 
     public static async Task<int> FollowAsync(
-        Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
+        Invocation cli, string volume, BackupResponseDto started, CancellationToken ct)
     {
         foreach (var warning in started.Warnings)
-            run.Error.WriteLine($"Warning: {warning}.");
-        if (!run.IsOn("--detach"))
-            return await WaitAsync(run, volume, started, ct);
-        run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+            cli.Error.WriteLine($"Warning: {warning}.");
+        if (!cli.IsOn("--detach"))
+            return await WaitAsync(cli, volume, started, ct);
+        cli.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
         return ExitCode.Ok;
     }
 
     public static async Task<int> WaitAsync(
-        Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
+        Invocation cli, string volume, BackupResponseDto started, CancellationToken ct)
     {
-        var pending = started.Runs.Select(backup => backup.Id).ToHashSet();
+        var pending = started.Runs.Select(run => run.Id).ToHashSet();
         var exitCode = ExitCode.Ok;
-        var shown = "";
-        var redraws = run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
+        var lastLine = "";
+        var redraws = cli.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
         var erase = redraws ? "\r\e[K" : "";
         var runs = started.Runs.ToList();
-        var poller = new Poller(run.Context.Clock, PollInterval, line => run.Error.WriteLine(erase + line))
+        var poller = new Poller(cli.Context.Clock, PollInterval, line => cli.Error.WriteLine(erase + line))
         {
             OutageWarnings = () => runs.SelectMany(OutageWarnings.Of),
         };
         await poller.UntilAsync(async () =>
         {
-            runs = [.. (await run.Api.ListBackupRunsAsync(volume, ct)).Where(backup => pending.Contains(backup.Id))];
-            run.Error.Write(erase);
+            runs = [.. (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(run => pending.Contains(run.Id))];
+            cli.Error.Write(erase);
             if (runs.Count < pending.Count)
                 throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
             foreach (var ended in runs.Where(HasEnded))
-                if (pending.Remove(ended.Id) && !Report(run, ended))
+                if (pending.Remove(ended.Id) && !Report(cli, ended))
                     exitCode = ExitCode.Failed;
             // Shows the progress of one run, and prefers a run that is not waiting.
-            var current = runs.Where(backup => pending.Contains(backup.Id)).MinBy(backup => backup.Waiting is not null);
+            var current = runs.Where(run => pending.Contains(run.Id)).MinBy(run => run.Waiting is not null);
             if (current is null)
                 return true;
             var line = $"{NameOf(current)}: {StepOf(current)}";
             if (redraws)
-                run.Error.Write(Truncate(line + BarOf(current), run.Context.TerminalSize().Width));
-            else if (line != shown)
-                run.Error.WriteLine(shown = line);
+                cli.Error.Write(Truncate(line + BarOf(current), cli.Context.TerminalSize().Width));
+            else if (line != lastLine)
+                cli.Error.WriteLine(lastLine = line);
             return false;
         }, ct);
         return exitCode;
     }
 
     /// <summary>Cancels the runs. Waits for restores, whose warnings report any partial data.</summary>
-    public static async Task CancelAsync(Invocation run, string volume, CancellationToken ct)
+    public static async Task CancelAsync(Invocation cli, string volume, CancellationToken ct)
     {
-        var pending = (await run.Api.ListBackupRunsAsync(volume, ct))
-            .Where(entry => entry.Operation == "restore" && !HasEnded(entry)).Select(entry => entry.Id).ToHashSet();
-        await run.Api.CancelBackupRunsAsync(volume, ct);
-        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine) { Limit = CancelTimeout };
+        var pending = (await cli.Api.ListBackupRunsAsync(volume, ct))
+            .Where(run => run.Operation == "restore" && !HasEnded(run)).Select(run => run.Id).ToHashSet();
+        await cli.Api.CancelBackupRunsAsync(volume, ct);
+        var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine) { Limit = CancelTimeout };
         if (pending.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
-            run.Error.WriteLine("Warning: the end of the restore is not confirmed. A dump may be partly restored.");
+            cli.Error.WriteLine("Warning: the end of the restore is not confirmed. A dump may be partly restored.");
 
         async Task<bool> ReportEndedAsync()
         {
-            foreach (var ended in (await run.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
+            foreach (var ended in (await cli.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
                 if (pending.Remove(ended.Id) && ended.Warning is { } warning)
-                    run.Error.WriteLine($"Warning: {warning}.");
+                    cli.Error.WriteLine($"Warning: {warning}.");
             return pending.Count == 0;
         }
     }
 
-    private static bool HasEnded(BackupRunDto entry) => entry.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
+    private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
 
     /// <returns>whether the run succeeded</returns>
-    private static bool Report(Invocation run, BackupRunDto ended)
+    private static bool Report(Invocation cli, BackupRunDto ended)
     {
         if (ended.Warning is { } warning)
-            run.Error.WriteLine($"Warning: {warning}.");
+            cli.Error.WriteLine($"Warning: {warning}.");
         if (ended.Note is { } note)
-            run.Error.WriteLine($"{NameOf(ended)}: {note}");
+            cli.Error.WriteLine($"{NameOf(ended)}: {note}");
         if (ended.Phase == BackupRunDto.Failed)
         {
             new CliException(ExitCode.Failed, $"the {ended.Operation} of {NameOf(ended)} failed: {ended.Error}")
-                .WriteTo(run.Error);
+                .WriteTo(cli.Error);
             return false;
         }
         var downtime = ended.Downtime > 0
             ? FormattableString.Invariant($"; tasks were stopped for {ended.Downtime / 1e9:0.0} s")
             : "";
-        run.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
+        cli.Error.WriteLine($"{NameOf(ended)}: {(ended.Operation == "restore" ? "restored" : "saved")} "
             + $"{Amounts.OfBytes(ended.BytesDone)}{(ended.Node is { } node ? $" on node {node}" : "")}{downtime}");
         if (ended.Member is { } replica)
-            run.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {replica}");
+            cli.Error.WriteLine($"{NameOf(ended)}: the command ran in the task of {replica}");
         if (ended.Together is { Count: > 0 } others)
-            run.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
+            cli.Error.WriteLine($"{NameOf(ended)}: the {ended.Operation} included {string.Join(", ", others)}");
         foreach (var removed in ended.Removed ?? [])
-            run.Error.WriteLine(FormattableString.Invariant(
+            cli.Error.WriteLine(FormattableString.Invariant(
                 $"{NameOf(ended)}: the retention deleted snapshot {removed.Id} of {removed.Time.UtcDateTime:u}"));
-        run.Out.WriteLine(BackupReport.ShortId(ended.Snapshot));
+        cli.Out.WriteLine(BackupReport.ShortId(ended.Snapshot));
         return true;
     }
 
-    private static string NameOf(BackupRunDto entry) => entry.Volume.Length > 0 ? entry.Volume : "the cluster state";
+    private static string NameOf(BackupRunDto run) => run.Volume.Length > 0 ? run.Volume : "the cluster state";
 
-    private static string StepOf(BackupRunDto entry) => entry.Phase switch
+    private static string StepOf(BackupRunDto run) => run.Phase switch
     {
-        _ when entry.Waiting is { } reason => $"waiting: {reason}",
+        _ when run.Waiting is { } reason => $"waiting: {reason}",
         "preparing" => "opening the repository",
         "precopying" => "uploading while the tasks run",
         "stopping" => "stopping the tasks",
@@ -124,14 +124,14 @@ internal static class BackupProgress
         var other => other,
     };
 
-    private static string BarOf(BackupRunDto entry)
+    private static string BarOf(BackupRunDto run)
     {
-        if (entry.BytesDone == 0 || entry.Phase is "stopping" or "pruning")
+        if (run.BytesDone == 0 || run.Phase is "stopping" or "pruning")
             return "";
-        if (entry.BytesTotal == 0)
-            return $" {Amounts.OfBytes(entry.BytesDone)}";
-        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)entry.BytesDone / entry.BytesTotal)));
-        return $" [{filled,-BarWidth}] {Amounts.OfBytes(entry.BytesDone)} of {Amounts.OfBytes(entry.BytesTotal)}";
+        if (run.BytesTotal == 0)
+            return $" {Amounts.OfBytes(run.BytesDone)}";
+        var filled = new string('=', (int)(BarWidth * Math.Min(1.0, (double)run.BytesDone / run.BytesTotal)));
+        return $" [{filled,-BarWidth}] {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
     }
 
     private static string Truncate(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];

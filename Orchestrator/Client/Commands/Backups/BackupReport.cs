@@ -5,40 +5,46 @@ namespace Orchestrator.Client.Commands.Backups;
 /// <summary>The output of <c>volume backup --show</c>, and the backup column of <c>volume ls</c>.</summary>
 internal static class BackupReport
 {
-    private static readonly string[] Shown = ["Volume", "Operation", "Started", "State", "Snapshot", "Message"];
+    private static readonly string[] ShownColumns = ["Volume", "Operation", "Started", "State", "Snapshot", "Message"];
 
     /// <param name="status">null without a policy</param>
-    public static string Summary(BackupStatusDto? status, DateTimeOffset now) => status is null ? ""
-        : (status.LastBackup is { } last ? Ages.Ago(last, now) : "never")
-            + (status.Overdue ? " (overdue)" : status.Error is not null ? " (last attempt failed)" : "");
+    public static string Summary(BackupStatusDto? status, DateTimeOffset now)
+    {
+        if (status is null)
+            return "";
+        var age = status.LastBackup is { } last ? Ages.Ago(last, now) : "never";
+        if (status.Overdue)
+            return age + " (overdue)";
+        return status.Error is null ? age : age + " (last attempt failed)";
+    }
 
     public static string ShortId(string? snapshot) => snapshot is null ? "" : snapshot[..Math.Min(8, snapshot.Length)];
 
-    public static void Write(Invocation run, BackupPolicyDto? policy, IReadOnlyList<BackupRunDto> runs, string volume)
+    public static void Write(Invocation cli, BackupPolicyDto? policy, IReadOnlyList<BackupRunDto> runs, string volume)
     {
         if (policy is null && runs.Count == 0)
             throw new CliException(ExitCode.NotFound,
                 $"{(volume.Length > 0 ? $"volume {volume}" : "the cluster state")} has no backup policy");
         if (policy is not null)
-            Write(new PrettyText(run.Out), policy, run.Now);
+            Write(new PrettyText(cli.Out), policy, cli.Now);
         if (runs.Count == 0)
             return;
-        run.Out.WriteLine();
+        cli.Out.WriteLine();
         Column<BackupRunDto>[] columns =
         [
-            new("Volume", "VOLUME", entry => entry.Volume.Length > 0 ? entry.Member ?? entry.Volume : "(cluster)"),
-            new("Operation", "OPERATION", entry => entry.Operation),
-            new("Started", "STARTED", entry => Ages.Ago(entry.CreatedAt, run.Now)),
-            new("State", "STATE", entry => entry.Phase),
-            new("Snapshot", "SNAPSHOT", entry => ShortId(entry.Snapshot)),
+            new("Volume", "VOLUME", run => run.Volume.Length > 0 ? run.Member ?? run.Volume : "(cluster)"),
+            new("Operation", "OPERATION", run => run.Operation),
+            new("Started", "STARTED", run => Ages.Ago(run.CreatedAt, cli.Now)),
+            new("State", "STATE", run => run.Phase),
+            new("Snapshot", "SNAPSHOT", run => ShortId(run.Snapshot)),
             new("Message", "MESSAGE", MessageOf),
         ];
-        new ListView<BackupRunDto>(columns, Shown).Write(run.Out, runs, format: null);
+        new ListView<BackupRunDto>(columns, ShownColumns).Write(cli.Out, runs, format: null);
     }
 
     private static string MessageOf(BackupRunDto run)
     {
-        var removed = run.Removed is { } all ? $"deleted {string.Join(", ", all.Select(entry => entry.Id))}" : null;
+        var removed = run.Removed is { } snapshots ? $"deleted {string.Join(", ", snapshots.Select(s => s.Id))}" : null;
         string?[] parts = [run.Error ?? run.Waiting ?? run.Warning, run.Note, removed];
         return string.Join("; ", parts.OfType<string>());
     }

@@ -17,9 +17,9 @@ internal static class RepositoryFlags
 
     public static bool AreGiven(Invocation run) => Create().Any(flag => run.IsGiven(flag.Name));
 
-    /// <returns>null if no flag was given</returns>
     public static BackupRepositoryDto? Read(Invocation run) => AreGiven(run) ? Apply(run, new()) : null;
 
+    /// <summary>Overrides the old settings with the flags. A folder repository drops the old S3 settings.</summary>
     public static BackupRepositoryDto Apply(Invocation run, BackupRepositoryDto old)
     {
         var location = run.Text("--repository") ?? old.Location;
@@ -43,9 +43,13 @@ internal static class RepositoryFlags
         _ => throw CliException.Usage("give either the name of a volume or --cluster"),
     };
 
-    public static IReadOnlyList<string>? Command(Invocation run) => run.Text("--command") is not { } text ? null
-        : run.Read("--command", text, ShellWords.Split) is [_, ..] words ? words
-        : throw CliException.Usage("--command is empty");
+    public static IReadOnlyList<string>? Command(Invocation run)
+    {
+        if (run.Text("--command") is not { } text)
+            return null;
+        var words = run.Read("--command", text, ShellWords.Split);
+        return words is [_, ..] ? words : throw CliException.Usage("--command is empty");
+    }
 
     private static string ReadFile(Invocation run, string path)
     {

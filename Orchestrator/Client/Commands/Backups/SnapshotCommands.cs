@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Backups;
 
 internal static class SnapshotCommands
 {
-    private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Volume", "Note"];
+    private static readonly string[] ShownColumns = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Volume", "Note"];
 
     public static CliCommand BuildList() => new(
         "volume snapshots", "List the snapshots of a volume in its backup repository, oldest first.", ListAsync)
@@ -66,8 +66,8 @@ internal static class SnapshotCommands
             new("Volume", "VOLUME", row => row.Volume),
             new("Note", "NOTE", row => NoteOf(row.Snapshot)),
         ];
-        var hasOthers = rows.Exists(row => row.Volume != volume);
-        new ListView<SnapshotRow>(columns, Array.FindAll(Shown, name => hasOthers || name != "Volume"))
+        var hasOtherVolumes = rows.Exists(row => row.Volume != volume);
+        new ListView<SnapshotRow>(columns, Array.FindAll(ShownColumns, name => hasOtherVolumes || name != "Volume"))
             .Write(run, rows, row => BackupReport.ShortId(row.Snapshot.Id));
         return ExitCode.Ok;
     }

@@ -4,18 +4,15 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <param name="Volume">the name or slot template under which the snapshot was saved</param>
+/// <param name="Volume">the volume name or slot template under which the snapshot is stored</param>
 internal sealed record SnapshotRow(string Volume, VolumeSnapshotDto Snapshot);
 
-/// <summary>
-/// Lists snapshots. A slot template is a volume name with a placeholder, which gives each replica its own volume. Its
-/// list combines the snapshots of all these volumes with the database dumps saved under the template's own name.
-/// </summary>
+/// <summary>Lists a volume's snapshots. For a slot template such as <c>db-{{.Task.Slot}}</c>, it combines the snapshots
+/// of every replica's volume with the database dumps that are stored under the template's own name.</summary>
 internal static class SnapshotLists
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
-    /// <returns>oldest first</returns>
     public static async Task<List<SnapshotRow>> ReadAsync(Invocation run, string volume, CancellationToken ct)
     {
         var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(run), Node = run.Text("--node") };
@@ -43,7 +40,7 @@ internal static class SnapshotLists
         return [.. rows.OrderBy(row => row.Snapshot.Time)];
     }
 
-    /// <returns>the names under which backups are saved, and those that only an earlier policy can have used</returns>
+    /// <returns>the names under which backups are stored now, and those that an earlier policy may have used</returns>
     private static async Task<(string[] Current, string[] Former)> NamesAsync(
         Invocation run, string volume, CancellationToken ct)
     {

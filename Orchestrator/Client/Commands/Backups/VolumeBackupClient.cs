@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Backups;
 /// <summary>API calls for backups through restic. An empty volume name selects the cluster state.</summary>
 internal static class VolumeBackupClient
 {
-    /// <summary>Version 0.3 would ignore the stack, <c>--members</c> and the restore command of a policy.</summary>
+    /// <summary>Throws if a manager is older than 0.4, because it would ignore the newer fields of a policy.</summary>
     public static async Task RequireBackupFeatureAsync(this ApiClient api, string feature, CancellationToken ct)
     {
         if (await api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })

@@ -124,7 +124,8 @@ internal static class VolumeBackupCommand
             : null;
         if (restore is [_, ..])
             await run.Api.RequireBackupFeatureAsync("--restore-command", ct);
-        // A manager keeps omitted commands, unless inherited from the policy of a name with {{.Task.Slot}}.
+        // The manager keeps a stored command that the request omits. A command inherited from the policy of a slot
+        // template is not stored for this volume, so it must be sent.
         if (consistency == "command" && old.Volume != volume)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         return new BackupPolicyDto

@@ -4,8 +4,7 @@ namespace Orchestrator.Client.Commands.Recovery;
 
 internal static class ClusterBackup
 {
-    /// <summary>Covers the whole download.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan DownloadTimeout = TimeSpan.FromMinutes(10);
 
     public static CliCommand Build() => new(
         "backup", "Write the cluster's state to an encrypted file: services, nodes, tokens and the CA.", RunAsync)
@@ -51,7 +50,7 @@ internal static class ClusterBackup
     private static async Task WriteAsync(Invocation run, Stream target, CancellationToken ct)
     {
         var request = new BackupRequestDto { Passphrase = Passphrase.ForNew(run) };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = DownloadTimeout };
         await api.DownloadBackupAsync(request, run.IsOn("--stale"), target, ct);
     }
 }

@@ -6,8 +6,7 @@ namespace Orchestrator.Client.Commands.Recovery;
 
 internal static class ClusterRestoreCommand
 {
-    /// <summary>Covers the whole upload.</summary>
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan UploadTimeout = TimeSpan.FromMinutes(10);
 
     public static CliCommand Build() => new(
         "restore", "Restore a cluster from a backup, with this host as its only manager.", RunAsync)
@@ -31,7 +30,7 @@ internal static class ClusterRestoreCommand
             ListenAddr = run.Text("--listen-addr"),
             AdvertiseAddr = run.Text("--advertise-addr"),
         };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = UploadTimeout };
         var result = await api.RestoreBackupAsync(request, backup, ct);
         Write(run.Error, result);
         if (result.AutoLock)

@@ -33,7 +33,7 @@ internal sealed class BackupSection(
                 Region = Text("region"),
                 CaCertificates = Text(CertificatesKey) is { } source ? certificatesOf(source) : null,
             },
-            // These are never omitted, because a manager would keep the stored values.
+            // Commands and Members are always sent, because a manager keeps the stored value of an omitted one.
             Command = command,
             RestoreCommand = Command("restore-command"),
             Members = Text("members") ?? "all",

@@ -22,8 +22,9 @@ internal static class BackupConflicts
         // A restic repository still needs its old password after the secret is rotated. That is an error if a stack
         // declares the policy and it already has backups. Otherwise it is a warning.
         var atRisk = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
-        if (atRisk.Find(item => item.Stack is not null && item.Status!.Any(status => status.LastBackup is not null))
-            is { } declared)
+        var declared = atRisk.Find(
+            policy => policy.Stack is not null && policy.Status!.Any(status => status.LastBackup is not null));
+        if (declared is not null)
             throw new CliException(
                 ExitCode.Conflict, $"{PasswordChange(declared)}, so nothing was sent", null,
                 "Deploy the previous password. To change it, add the new one with restic key add, and then run: "

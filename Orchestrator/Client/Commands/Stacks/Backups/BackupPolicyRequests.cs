@@ -23,7 +23,8 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
         });
 
     public IEnumerable<StackRequest> Removals() => ns.Steps.RemovedBackups.Select(policy =>
-        new StackRequest(ns.Run, "remove backup-policy", policy.Volume, ct => RemoveAsync(policy.Volume, ct))
+        new StackRequest(
+            ns.Run, "remove backup-policy", policy.Volume, ct => ns.Run.Api.RemoveBackupPolicyAsync(policy.Volume, ct))
         {
             Subject = $"removing backup policy {policy.Volume}", Phase = DeploymentPhases.Prune,
             OutputLines = [$"Removing backup policy {policy.Volume}"],
@@ -47,6 +48,4 @@ internal sealed class BackupPolicyRequests(NamespaceStep ns)
         async Task<IReadOnlyList<string>> SetAsync(BackupPolicyStep item) =>
             (await ns.Run.Api.SetBackupPolicyAsync(item.Volume, item.Wanted, ct)).Warnings;
     }
-
-    private Task RemoveAsync(string volume, CancellationToken ct) => ns.Run.Api.RemoveBackupPolicyAsync(volume, ct);
 }

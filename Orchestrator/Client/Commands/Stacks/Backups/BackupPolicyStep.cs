@@ -45,7 +45,7 @@ internal sealed partial record BackupPolicyStep(
         static string? Count(int count) => count > 0 ? $"{count}" : null;
     }
 
-    /// <summary>A manager stores only the certificates of the file, with its own line breaks.</summary>
+    /// <summary>Hashes only the certificates, because a manager drops other text and changes line breaks.</summary>
     private static string Fingerprint(string pem)
     {
         var content = Certificate().Matches(pem).SelectMany(match => match.Value).Where(c => !char.IsWhiteSpace(c));
