@@ -4,9 +4,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Computes the placement records that <c>volume reset</c> changes for a bind-mounted host path and all paths
-/// below it. A service's record pins it to the node that has the path, like a required node affinity. Pure.</summary>
-/// <param name="state">the view of the namespace</param>
+/// <summary>Implements <c>volume reset</c> for a bind-mounted host path and all paths below it. A service that mounts
+/// such a path is pinned to the node that has the files, like a required node affinity. The pin is stored in the
+/// service's <see cref="PlacementRecord"/>. Each method returns the changed records. Pure.</summary>
+/// <param name="state">the cluster state, scoped to the namespace</param>
 /// <param name="path">a normalized host path</param>
 public sealed class PathReset(StateSnapshot state, string ns, string path, DateTimeOffset now)
 {
@@ -14,8 +15,8 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     public List<PlacementRecord> PinTo(Node node)
     {
         var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), record => record.Key).ToList();
-        var matching = Matching(all);
-        // Pins on several nodes mean that each node has its own data. If some nodes are unavailable, move only theirs.
+        var matching = RecordsWithPath(all);
+        // Pins on several nodes mean that each node has its own data. If some are unavailable, change only their pins.
         var isOnSeveralNodes = matching.DistinctBy(record => record.Pin!.NodeId).Count() > 1;
         if (isOnSeveralNodes && matching.Exists(IsNodeUnavailable))
             matching = matching.FindAll(IsNodeUnavailable);
@@ -30,7 +31,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     /// <summary>Removes the path from the pins of removed services. The next deployment pins it again.</summary>
     public List<PlacementRecord> Unpin()
     {
-        var records = Matching(HostPathPins.RecordsIn(state, ns));
+        var records = RecordsWithPath(HostPathPins.RecordsIn(state, ns));
         if (records.Find(record => state.ServiceNamed(record.DisplayName) is not null) is { } inUse)
             throw StorageException.InUse(
                 $"path {path} belongs to service {inUse.DisplayName}: choose its new node with --node");
@@ -41,7 +42,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         });
     }
 
-    private List<PlacementRecord> Matching(IEnumerable<PlacementRecord> records)
+    private List<PlacementRecord> RecordsWithPath(IEnumerable<PlacementRecord> records)
     {
         var matching = records.Where(record => record.Pin!.Overlaps(path)).ToList();
         return matching.Count > 0
@@ -60,7 +61,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
             Pin = new HostPathPin { NodeId = node.Id, Paths = servicePaths.Paths },
         };
 
-    /// <summary>Tasks on other nodes must have stopped, or their writes after the user's copy would be lost.</summary>
+    /// <summary>Throws if a task runs on another node, where it could write after the user copied the data.</summary>
     private void RequireStopped(Service service, Node target)
     {
         foreach (var task in state.TasksOf(service.Id).Values)

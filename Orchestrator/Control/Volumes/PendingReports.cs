@@ -3,14 +3,14 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Keeps tasks with volumes from starting after the cluster state was restored from a backup. A node may then have a
-/// copy (a volume's data on one node) that the state does not list. Writing to an older or empty copy would split the
-/// data, so tasks wait until every node has reported its volumes or is removed. Pure; one instance for each decision.
-/// A copy is active while tasks may mount it, and stale once another copy has replaced it.
+/// Keeps tasks with volumes from starting after the cluster state was restored from a backup. The state may then lack
+/// a node's copy of a volume. Writing to an older or empty copy would make the data diverge, so tasks wait until every
+/// node has reported its volumes or is removed. Pure; one instance for each decision.
 /// </summary>
 public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
-    /// <summary>Nodes that are down come last. Omits a node if its host has reported under a new node ID.</summary>
+    /// <summary>The nodes that have not reported their volumes since the restore, with down nodes last. Omits a node if
+    /// its host has reported under a new node ID.</summary>
     public Node[] UnreportedNodes => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
@@ -24,7 +24,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     ];
 
     /// <summary>The names of the volumes that a node has reported, but that are not in the cluster state yet.</summary>
-    private HashSet<string> UnstoredVolumes => field ??=
+    private HashSet<string> UnrecordedVolumes => field ??=
     [
         .. state.Nodes.Values.Where(VolumeRecovery.AppliesTo)
             .SelectMany(node => new VolumeRecovery(state.Unscoped, node, now).Decide())
@@ -47,8 +47,8 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     };
 
     /// <summary>
-    /// Marks all restored volumes as existing on their nodes. Since the backup they may have been written to, moved or
-    /// reset, so they must neither be forgotten nor be mounted without a check.
+    /// Marks all restored volumes as existing on their nodes. They may have been written to, moved or reset since the
+    /// backup, so their records must be kept, and nodes must verify them before mounting them.
     /// </summary>
     public static IEnumerable<Change> AssumeCreated(StateSnapshot state) => state.Volumes.Values
         .Where(copy => copy is { IsActive: true, IsCreated: false })
@@ -58,7 +58,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     /// <returns>null if the volume's active copy is known to be the newest, or its first copy may be created</returns>
     public string? ReasonToWait(string name, bool failsOver)
     {
-        var copies = state.Volumes.StartingWith($"{name}/").Select(row => row.Value).ToList();
+        var copies = state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value).ToList();
         var hasActiveCopy = copies.Exists(copy => copy.IsActive);
         if (hasActiveCopy && !copies.Exists(MayBeOutdated))
             return null;
@@ -68,11 +68,13 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             var noun = hasActiveCopy ? "a newer copy of volume" : "volume";
             var reason = $"{noun} {EngineNames.DisplayName(name)} may be on node {host}, which has not connected "
                 + "since the cluster was restored";
-            return !node.IsDown ? reason
-                : $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}";
+            return node.IsDown
+                ? $"{reason}: bring the node back; or, if it is lost, run swarmnet node rm {host}"
+                : reason;
         }
-        return !UnstoredVolumes.Contains(name) ? null
-            : $"a copy of volume {EngineNames.DisplayName(name)} is being added";
+        return UnrecordedVolumes.Contains(name)
+            ? $"a copy of volume {EngineNames.DisplayName(name)} is being added"
+            : null;
     }
 
     /// <summary>Whether the user has accepted losing a down node's data, by enabling failover or by a reset.</summary>
@@ -86,7 +88,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 
     /// <summary>Whether a user ran <c>volume reset</c> after the restore, when the node was already down.</summary>
-    /// <remarks>The generation is when the copy last became active or stale, in Unix milliseconds.</remarks>
+    /// <remarks>The generation is when the copy last became active or stale (replaced), in Unix milliseconds.</remarks>
     private static bool WasResetWhileDown(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

@@ -3,9 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Records the node on which each slot (replica number) last ran, for data that no volume object tracks, such as bind
-/// mounts. Each service has one <see cref="PlacementRecord"/> (a row of the store table), which outlives the service.
-/// The record also has the service's pin: the node with its relative bind mounts (<see cref="HostPathPins"/>). Pure.
+/// Records the node on which each replica last ran, to locate data that no volume object tracks, such as bind mounts.
+/// Each service has one <see cref="PlacementRecord"/>, which outlives the service. The record also stores the node that
+/// the service is pinned to because of its relative bind mounts (<see cref="HostPathPins"/>). Pure.
 /// </summary>
 public static class PlacementRecords
 {
@@ -33,12 +33,11 @@ public static class PlacementRecords
         return changed is null ? [] : Changes(state, changed.Values, now);
     }
 
-    /// <summary>The service's stored record, or a new empty record.</summary>
     public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
         state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
-    /// <summary>A task of a global service or job has no slot, but a PinnedNode (unrelated to the pin).</summary>
+    /// <summary>Tasks of global services and jobs are excluded: they have a PinnedNode instead of a slot.</summary>
     private static bool MayHaveLeftData(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: null, Slot: >= 1 and <= MaxSlots } && VolumeMounts.HasRun(task)
         && state.SpecOf(task).Template.AllMounts().Any(VolumeMounts.MayContainUntrackedData);
@@ -50,9 +49,9 @@ public static class PlacementRecords
         var spec = state.SpecOf(task);
         var record = changed.GetValueOrDefault(HostPathPins.KeyOf(spec)) ?? RowOf(state, spec, now);
         var nodes = record.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - record.Nodes.Length)));
-        var isWanted = task.Desired <= TaskState.Complete; // neither Shutdown nor Remove
+        var shouldRun = task.Desired <= TaskState.Complete; // neither Shutdown nor Remove
         var isRunningOrComplete = task.Status.State is TaskState.Running or TaskState.Complete;
-        if (record.NodeOf(task.Slot) is null || (isWanted && isRunningOrComplete))
+        if (record.NodeOf(task.Slot) is null || (shouldRun && isRunningOrComplete))
             record = record with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
         changed[HostPathPins.KeyOf(spec)] = record;
     }

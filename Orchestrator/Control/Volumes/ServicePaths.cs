@@ -28,11 +28,11 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
     {
         get
         {
-            var perNode = spec.Template.Placement?.MaxReplicasPerNode ?? 0;
+            var maxPerNode = spec.Template.Placement?.MaxReplicasPerNode ?? 0;
             if (spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 })
                 == true)
-                perNode = 1; // only one task per node can bind a fixed host port
-            return spec.Mode.IsPerNode || (perNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > perNode);
+                maxPerNode = 1; // only one task per node can bind a fixed host port
+            return spec.Mode.IsPerNode || (maxPerNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > maxPerNode);
         }
     }
 

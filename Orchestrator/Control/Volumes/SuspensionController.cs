@@ -52,7 +52,7 @@ public sealed class SuspensionController : IController
         var locks = volumes.Select(volume => volume.Lock).OfType<VolumeLock>().Where(item => item.StopsTasks).ToArray();
         if (locks.Length > 0)
             return WithRenewedLease(task, locks.Min(item => item.MaxDowntime), now);
-        // Wait until the node has begun the suspension. Until then, the task looks ready although it may be stopping.
+        // Resume only after the node has begun the suspension. Until then, the task looks ready but may be stopping.
         if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
             return null;
         return StopPermit.Resume(task, now);
@@ -62,7 +62,7 @@ public sealed class SuspensionController : IController
     private static ServiceTask? WithRenewedLease(ServiceTask task, TimeSpan? maxDowntime, DateTimeOffset now)
     {
         var suspension = task.Suspension!;
-        var limit = now - suspension.At + Suspensions.Lease; // a limit counts from the start of the suspension
+        var limit = now - suspension.At + Suspensions.Lease; // measured from the start of the suspension
         if (limit < suspension.Limit + RenewalInterval)
             return null;
         if (maxDowntime < limit)

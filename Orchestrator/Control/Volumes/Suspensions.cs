@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Suspends the tasks that mount a volume during a backup, restore or move. Their containers stop, but the
-/// tasks are not replaced. A suspension is a lease, so the node can resume the tasks without a manager. A copy is a
-/// <see cref="Volume"/>: a volume's data on one node. A hold is the operation's lock on a copy. Pure.</summary>
+/// <summary>Suspends the tasks that mount a node's copy of a volume while a backup, restore or move has locked it.
+/// Their containers stop, but the tasks are not replaced. A suspension is a lease, so the node can resume the tasks
+/// without a manager. Pure.</summary>
 public static class Suspensions
 {
     public const string ResumedError =
@@ -19,24 +19,24 @@ public static class Suspensions
     /// version 0.4, are evicted instead.</summary>
     /// <param name="permit">the authorization to stop the tasks; it enforces their disruption budgets</param>
     public static ImmutableArray<Change> StopMountingTasks(
-        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock hold, StopPermit permit, DateTimeOffset now)
+        StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit permit, DateTimeOffset now)
     {
         var stopped = new SortedDictionary<string, ServiceTask>(StringComparer.Ordinal);
-        foreach (var copy in copies.Select(copy => copy with { Lock = hold }))
+        foreach (var copy in copies.Select(copy => copy with { Lock = volumeLock }))
             foreach (var mountingTask in ActiveTasksMounting(state, copy))
             {
                 if (!CanSuspend(state, mountingTask))
                     stopped.TryAdd(mountingTask.Key, permit.Evict(mountingTask, VolumeLocks.ReasonOf(copy)!));
                 else
                     foreach (var task in WithDependents(state, mountingTask))
-                        stopped[task.Key] = Suspended(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
+                        stopped[task.Key] = Suspend(stopped.GetValueOrDefault(task.Key, task), copy, permit, now);
             }
         return [.. stopped.Values.Select(Change.Update)];
     }
 
     /// <summary>
     /// Evicts the suspended tasks before the cutover to another copy of the volume. Once they have ended, none can
-    /// resume and change the data, so <see cref="VolumeLock.IsBroken"/> (a task resumed during the hold) is final.
+    /// resume and change the data, so the caller can rely on <see cref="VolumeLock.IsBroken"/>.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictMountingTasks(
@@ -62,7 +62,6 @@ public static class Suspensions
         task is { Desired: <= TaskState.Complete, Eviction: null or { IsGraceful: true } }
         && !task.Status.State.IsTerminal();
 
-    /// <summary>Whether the feature flags (abilities) that the node's agent reports include suspensions.</summary>
     public static bool AreSupportedBy(Node? node) =>
         node is not null && node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
 
@@ -77,7 +76,7 @@ public static class Suspensions
     private static IEnumerable<ServiceTask> ActiveTasksMounting(StateSnapshot state, Volume copy) =>
         VolumeLocks.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
-    /// <summary>The task and its sharers: tasks that use its network or volumes, and lose them if it stops.</summary>
+    /// <summary>The task, and the tasks that share its network or volumes and would lose them if it stopped.</summary>
     private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>
         state.SharersOf(task.Id).Values.Where(dependent => CanSuspend(state, dependent))
             .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);
@@ -90,7 +89,7 @@ public static class Suspensions
     private static bool HasStarted(ServiceTask task) => task.Status
         is { State: TaskState.Running } or { Container.Pid: > 0 } or { Restarts: > 0 } or { Suspension: not null };
 
-    private static ServiceTask Suspended(ServiceTask task, Volume copy, StopPermit permit, DateTimeOffset now)
+    private static ServiceTask Suspend(ServiceTask task, Volume copy, StopPermit permit, DateTimeOffset now)
     {
         var suspension = task.Suspension;
         if (suspension is null || HasResumed(task))

@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// After the cluster is restored from a backup, a node may store a copy of a volume that the state does not list.
-/// Removing the volume leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> deletes the copy once the
-/// node reports it. Copies and tombstones are ordered by their generation, which is a timestamp. Pure.
+/// After the cluster is restored from a backup, the state may lack a node's copy of a volume. Removing the volume
+/// leaves a tombstone for that node, so that <see cref="VolumeRecovery"/> deletes the copy once the node reports it.
+/// Copies and tombstones are ordered by their generation, which is a timestamp. Pure.
 /// </summary>
 internal static class Tombstones
 {

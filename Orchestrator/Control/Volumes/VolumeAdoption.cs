@@ -2,14 +2,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Creates records for the volumes that were in use before the cluster tracked volumes. Each record describes a copy:
-/// the data of a named volume on one node. A bound copy pins all tasks that mount the name to its node, like a local
-/// PersistentVolume. A stale copy is kept, but no task uses it. Pure.
-/// </summary>
+/// <summary>Creates records for the volumes that were in use before the cluster tracked volumes. Each record describes
+/// one node's copy of a volume. Pure.</summary>
 public static class VolumeAdoption
 {
-    /// <summary>Each replica keeps the copy on the node where it last ran. Copies on earlier nodes are stale.</summary>
+    /// <summary>Each replica keeps the copy on the node where it last ran. Copies on its earlier nodes are recorded as
+    /// stale: their data is kept, but no task mounts them.</summary>
     public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
     {
         var draft = new VolumeDraft(state, now);
@@ -17,7 +15,7 @@ public static class VolumeAdoption
             from task in state.Tasks.Values
             where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
             from mount in VolumeMounts.Of(state, task)
-            // A slot's first task selects its node, so prefer tasks that should still run, and then the newest.
+            // The first task in this order decides a replica's node: one that should still run, and then the newest.
             orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
@@ -34,12 +32,13 @@ public static class VolumeAdoption
         return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, newestFirst, now));
     }
 
-    /// <summary>Records the copy on the task's node, unless its slot (replica number) has one already.</summary>
+    /// <summary>Records the copy on the task's node, unless the task's replica already has a copy.</summary>
     internal static void Adopt(StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount)
     {
         var slot = VolumeMounts.SlotOf(state, task);
-        if (state.Node(task.NodeId!.Value) is not { } node || state.Service(task.ServiceId) is not { } service
-            || !mount.IsLocalOn(node) || (slot is not null && draft.OfSlot(mount.Name, slot) is not null))
+        if (state.Node(task.NodeId!.Value) is not { } node || state.Service(task.ServiceId) is not { } service)
+            return;
+        if (!mount.IsLocalOn(node) || (slot is not null && draft.OfSlot(mount.Name, slot) is not null))
             return;
         var volume = draft.ActiveOn(mount.Name, node.Id) ?? draft.New(mount.Name, node, task.Key) with
         {

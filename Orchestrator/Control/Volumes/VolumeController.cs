@@ -4,9 +4,8 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.
-/// Each record describes one copy of a named volume: its data on one node. Tasks may mount only an active copy. A stale
-/// copy has been replaced by a reset or a failover, but its data is kept. This controller also releases a copy's lock
-/// (<see cref="Volume.Lock"/>) when the backup, restore or move that took the lock has ended.
+/// Each record describes one node's copy of a volume. A copy is active while tasks may mount it, and stale once it has
+/// been replaced. This controller also unlocks a copy when the backup, restore or move that locked it has ended.
 /// </summary>
 public sealed class VolumeController : IController
 {
@@ -27,8 +26,8 @@ public sealed class VolumeController : IController
         if (changed is { Count: 0 })
             yield break;
         foreach (var node in change.Snapshot.Nodes.Values)
-            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } former }
-                && (changed is null || changed.Overlaps(former.Add(node.Key))))
+            if (node.Description.Volumes is { FormerNodeIds: { IsEmpty: false } formerIds }
+                && (changed is null || changed.Overlaps(formerIds.Add(node.Key))))
                 yield return node.Key;
     }
 
@@ -36,7 +35,7 @@ public sealed class VolumeController : IController
     private static IEnumerable<string> NodesToRecover(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
-        // All nodes are checked when a namespace changes, because it may be one that the restore had lost. They are
+        // All nodes are checked when a namespace changes, because the restored state may have lacked it. They are
         // also checked after a node's first report, because that report may supersede a copy on another node.
         var nodes = change.Keys is { } keys && !keys.Any(key => key.Table == Table.Namespaces || IsNewReport(key))
             ? keys.Where(key => key.Table == Table.Nodes).Select(key => key.Key)
@@ -79,13 +78,13 @@ public sealed class VolumeController : IController
             && new VolumeRecovery(state, node!, context.Now).Decide() is { IsEmpty: false } recovered)
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
-            DecideFor(state, draft, volume, node);
+            Reconcile(state, draft, volume, node);
         Change[] changes = [.. draft.Changes, .. HostPathPins.AfterRejoin(state, node)];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 
     /// <param name="node">null if it was removed</param>
-    private static void DecideFor(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
+    private static void Reconcile(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
         if (volume.IsTombstone)
             Tombstones.DeleteIfObsolete(draft, volume, node);
@@ -97,12 +96,12 @@ public sealed class VolumeController : IController
             VolumeLocks.Release(draft, volume);
     }
 
-    /// <summary>Rejoins are checked before deletions: a host with a new node ID still has its data.</summary>
+    /// <summary>Updates or deletes one record. Checks for a rejoined host first, as it still has the data.</summary>
     private static void ReconcileWithNode(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
     {
         var isNodeLost = node is null or { IsDown: true };
         if (isNodeLost && volume.Lock?.Table == Table.BackupRuns)
-            return; // a volume restore is about to replace the copy, or may have to return to it
+            return; // a volume restore is about to replace the copy, or may have to roll back to it
         if (isNodeLost && FindRejoinedNode(state, draft, volume) is { } rejoined)
         {
             draft.Delete(volume);
@@ -151,12 +150,12 @@ public sealed class VolumeController : IController
             draft.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }
 
-    /// <summary>Whether tasks switched to the other copy while the removal was pending.</summary>
+    /// <summary>Whether tasks began to use the other copy while the removal was pending.</summary>
     private static bool Replaces(Volume other, Volume removed) => other.IsActive
         && (other.NodeId == removed.NodeId || (other.IsBound && !removed.IsPerNode)
             || other.Slots.Intersect(removed.Slots).Any());
 
-    /// <summary>A host gets a new node id when it joins again or restores a backup, and keeps its volumes.</summary>
+    /// <summary>Finds the volume's host under the new node ID that it got by rejoining or restoring a backup.</summary>
     private static Node? FindRejoinedNode(StateSnapshot state, VolumeDraft draft, Volume volume) =>
         state.Nodes.Values.FirstOrDefault(node => node.IsReady && node.Description.Hostname == volume.Hostname
             && node.Description.Volumes?.Find(volume.EngineName)?.Id == volume.Id

@@ -1,17 +1,17 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>The cutover at the end of a volume move or restore. A copy is a named volume's data on one node. Tasks use
-/// the new (active) copy afterwards. The old copy becomes stale: it is kept, but not mounted. Pure.</summary>
+/// <summary>The cutover at the end of a volume move or restore: tasks mount the target node's new copy of the volume
+/// from then on. The old copy becomes stale, which means that it is kept but not mounted. Pure.</summary>
 internal static class VolumeCutover
 {
-    /// <summary>Adds a locked, incomplete copy under a name that is free in the node's Docker engine. The caller must
-    /// create that volume. No task uses or adopts the copy, and <see cref="VolumeLocks.Release"/> deletes it.</summary>
+    /// <summary>Records a locked, incomplete copy under a name that is free in the node's Docker engine. The caller
+    /// creates the Docker volume. No task mounts the copy, and <see cref="VolumeLocks.Release"/> deletes it.</summary>
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
-    public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeLock hold)
+    public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeLock volumeLock)
     {
-        var copy = draft.New(name, node, hold.Operation) with
+        var copy = draft.New(name, node, volumeLock.Operation) with
         {
-            IsStale = true, IsIncomplete = true, IsLabelled = true, Lock = hold with { StopsTasks = false },
+            IsStale = true, IsIncomplete = true, IsLabelled = true, Lock = volumeLock with { StopsTasks = false },
         };
         var inventory = node.Description.Volumes ?? new VolumeInventory();
         var isNameFree = inventory.Covers(name) && inventory.Find(name) is null
@@ -19,23 +19,23 @@ internal static class VolumeCutover
         return draft.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
     }
 
-    /// <summary>Activates the target copy, which inherits the slots and data ID of the old copies, and unlocks them
-    /// all. The old copies' tasks must have been stopped by <see cref="VolumeLocks.Stop"/>, and have ended.</summary>
+    /// <summary>Activates the target copy, which inherits the replicas and data ID of the old copies, and unlocks them
+    /// all. Call this only after <see cref="VolumeLocks.Stop"/>, once the old copies' tasks have ended.</summary>
     /// <param name="replaced">the old copies; an active copy on the target's node is replaced too</param>
     public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)
     {
-        var old = replaced.Append(draft.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
+        var oldCopies = replaced.Append(draft.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
             .DistinctBy(copy => copy.Key).ToArray();
-        foreach (var copy in old)
+        foreach (var copy in oldCopies)
             draft.Put(copy with { IsStale = true, Slots = [], Lock = null });
         // A bound copy pins all tasks that mount the volume to its node, like a local PersistentVolume.
-        var isBound = old.Any(copy => copy.IsBound)
-            || (old.Length == 0 && !draft.CopiesOf(target.Name).Any(copy => copy.IsActive));
+        var isBound = oldCopies.Any(copy => copy.IsBound)
+            || (oldCopies.Length == 0 && !draft.CopiesOf(target.Name).Any(copy => copy.IsActive));
         return draft.Put(target with
         {
             IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Lock = null,
-            Slots = [.. old.SelectMany(copy => copy.Slots).Distinct()],
-            Origin = old.FirstOrDefault()?.DataId ?? "",
+            Slots = [.. oldCopies.SelectMany(copy => copy.Slots).Distinct()],
+            Origin = oldCopies.FirstOrDefault()?.DataId ?? "",
         });
     }
 }

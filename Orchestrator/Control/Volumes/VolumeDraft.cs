@@ -3,19 +3,17 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// A unit of work over the volume table: it loads rows on first use, and collects uncommitted changes. Each row is one
-/// copy of a named volume, on one node. A copy is active if tasks may use it, and stale once a reset or a failover has
-/// replaced it. It is bound if every task that mounts the name must run on its node, as with a local PersistentVolume.
-/// A copy's generation is the time of its last change between active and stale, and orders the copies of one name.
-/// </summary>
+/// <summary>A unit of work over the volume table: it loads records on first use, and collects uncommitted changes.
+/// Each <see cref="Volume"/> record describes one node's copy of a volume. A copy is active while tasks may mount it,
+/// and stale once it has been replaced.</summary>
 internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 {
     private readonly Dictionary<string, List<Volume>> _copies = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Name, string Slot), Volume> _bySlot = [];
     private readonly SortedDictionary<string, Change> _changes = new(StringComparer.Ordinal);
 
-    /// <summary>Bound copies come last: the store allows one per name, so the old one must be released first.</summary>
+    /// <summary>The store allows one bound copy per volume (<see cref="Volume.IsBound"/>). Bound copies therefore come
+    /// last, after the change that unbinds the old one.</summary>
     public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
 
     public static Change ChangeOf(Volume volume) =>
@@ -26,18 +24,18 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 
     public Volume? ActiveOn(string name, NodeId node) => Load(name).Find(copy => copy.NodeId == node && copy.IsActive);
 
-    /// <summary>The active copy with the data of this slot.</summary>
+    /// <summary>The active copy with the data of a replica, such as <c>db.1</c>.</summary>
     public Volume? OfSlot(string name, string slot)
     {
         Load(name);
         return _bySlot.GetValueOrDefault((name, slot));
     }
 
-    /// <summary>Creates a row without adding it to the draft.</summary>
-    /// <param name="origin">unique text from which the ID is derived</param>
-    public Volume New(string name, Node node, string origin) => new()
+    /// <summary>Creates a record without adding it to the draft.</summary>
+    /// <param name="idSeed">unique text from which the ID is derived</param>
+    public Volume New(string name, Node node, string idSeed) => new()
     {
-        Id = $"{StableHash.Of($"{origin}/{name}"):x16}",
+        Id = $"{StableHash.Of($"{idSeed}/{name}"):x16}",
         Meta = ObjectMeta.New(now),
         Name = name,
         EngineName = name,
@@ -45,8 +43,8 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         Hostname = node.Description.Hostname,
     };
 
-    /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation, so
-    /// that a cluster restored from a backup can identify the newest one.</summary>
+    /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation (a
+    /// timestamp), so that a cluster restored from a backup can identify the newest copy.</summary>
     public Volume Put(Volume volume)
     {
         var copies = Load(volume.Name);
@@ -60,24 +58,24 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         if (state.Format < Formats.DataSafety)
             return volume;
         var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
-        var last = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
-        return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), last + 1) };
+        var highest = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
+        return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), highest + 1) };
     }
 
-    /// <summary>For a change that happened earlier, or whose generation the caller has already set.</summary>
+    /// <summary>Adds or updates a copy whose change happened earlier, or whose generation the caller has set.</summary>
     public Volume PutKeepingGeneration(Volume volume)
     {
         volume = volume with { Meta = volume.Meta.Touched(now) };
-        Unload(volume);
+        RemoveFromCache(volume);
         Load(volume.Name).Add(volume);
-        Index(volume);
+        IndexSlots(volume);
         _changes[volume.Key] = ChangeOf(volume);
         return volume;
     }
 
     public void Delete(Volume volume)
     {
-        Unload(volume);
+        RemoveFromCache(volume);
         if (volume.Meta.Version == 0)
             _changes.Remove(volume.Key);
         else
@@ -88,25 +86,25 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
     {
         if (_copies.TryGetValue(name, out var copies))
             return copies;
-        copies = [.. state.Volumes.StartingWith($"{name}/").Select(row => row.Value)];
-        copies.ForEach(Index);
+        copies = [.. state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value)];
+        copies.ForEach(IndexSlots);
         return _copies[name] = copies;
     }
 
-    private void Index(Volume volume)
+    private void IndexSlots(Volume volume)
     {
         foreach (var slot in volume.IsActive ? volume.Slots : [])
             _bySlot[(volume.Name, slot)] = volume;
     }
 
-    private void Unload(Volume volume)
+    private void RemoveFromCache(Volume volume)
     {
         var copies = Load(volume.Name);
-        var at = copies.FindIndex(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
-        if (at < 0)
+        var index = copies.FindIndex(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
+        if (index < 0)
             return;
-        foreach (var slot in copies[at].IsActive ? copies[at].Slots : [])
+        foreach (var slot in copies[index].IsActive ? copies[index].Slots : [])
             _bySlot.Remove((volume.Name, slot));
-        copies.RemoveAt(at);
+        copies.RemoveAt(index);
     }
 }

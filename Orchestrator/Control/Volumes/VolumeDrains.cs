@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Which tasks a node still runs although it is drained or paused, because of their volumes. Pure.</summary>
+/// <summary>Decides which tasks may run on a drained or paused node because their volumes are there. Pure.</summary>
 internal static class VolumeDrains
 {
     /// <summary>Under <c>drain --move-volumes</c>, a task stays until its volumes have moved.</summary>
@@ -25,9 +25,10 @@ internal static class VolumeDrains
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
         && VolumeLocks.EvictedByLock(old);
 
-    /// <summary>False with <c>--volume-failover</c>: such a volume is a cache, which is not worth moving.</summary>
+    /// <summary>Whether the task needs this node's copy of a volume. False with <c>--volume-failover</c>: such a volume
+    /// is a cache, which is not worth moving.</summary>
     private static bool HasDataOn(StateSnapshot state, Node node, ServiceTask task) =>
-        VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task).Any(mount =>
-            state.Volumes.StartingWith($"{mount.Name}/{node.Key}/").Any(row => row.Value is { IsActive: true } volume
-                && (volume.IsBound || volume.Slots.Contains(state.NameOf(task))))); // bound: shared by all slots
+        VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Always && VolumeMounts.Of(state, task)
+            .SelectMany(mount => state.Volumes.StartingWith($"{mount.Name}/{node.Key}/")).Select(pair => pair.Value)
+            .Any(copy => copy.IsActive && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))));
 }

@@ -7,15 +7,14 @@ namespace Orchestrator.Control.Volumes;
 /// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed; otherwise null</param>
 internal sealed record LockStopResult(ImmutableArray<Change> Changes, string? Waiting);
 
-/// <summary>Locks volume copies for a backup, restore or move, by setting <see cref="Volume.Lock"/>. A copy is one
-/// node's instance of a named volume, like a local PersistentVolume. Placing a task also updates the copy's record, so
-/// a concurrent placement and lock conflict. A lock can stop a task by evicting it, or by suspending it, which keeps
-/// its containers. Pure.</summary>
+/// <summary>Locks a node's copy of a volume for a backup, restore or move, by setting <see cref="Volume.Lock"/>.
+/// Placing a task updates the same record, so a placement and a lock cannot commit concurrently. A lock can stop a
+/// task by evicting it, or by suspending it, which keeps its containers. Pure.</summary>
 public static class VolumeLocks
 {
     /// <returns>why no other operation may use the copy; null if it is not locked</returns>
     public static string? ReasonOf(Volume copy) =>
-        copy.Lock is { } hold ? $"volume {copy.DisplayName} is {hold.Reason}" : null;
+        copy.Lock is { } volumeLock ? $"volume {copy.DisplayName} is {volumeLock.Reason}" : null;
 
     /// <summary>Tasks that may have the copy open, including those that share the volumes of such a task.</summary>
     public static IEnumerable<ServiceTask> UsersOf(StateSnapshot state, Volume copy) => copy.IsActive
@@ -32,44 +31,44 @@ public static class VolumeLocks
     {
         if (state.Volumes.IsEmpty || task.NodeId is not { } node)
             return null;
-        foreach (var sharer in state.SharersOf(task.Id).Values)
-            if (RestoredBy(state, sharer) is { } copy)
+        foreach (var dependent in state.SharersOf(task.Id).Values)
+            if (RestoredBy(state, dependent) is { } copy)
                 return copy;
         if (task.Status.State != TaskState.Running || !state.SpecOf(task).Template.HasMounts()
             || state.Node(node) is not { IsDown: false })
             return null;
         foreach (var copy in state.VolumesOn(node))
-            if (copy is { IsActive: true, Lock: { Table: Table.BackupRuns } hold }
-                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(hold.Operation) is { IsReadingDump: true }
+            if (copy is { IsActive: true, Lock: { Table: Table.BackupRuns } volumeLock }
+                && state.All(StoredKinds.BackupRuns).GetValueOrDefault(volumeLock.Operation) is { IsReadingDump: true }
                 && DumpLoads.IsWritable(copy, VolumeMounts.Of(state, task)))
                 return copy;
         return null;
     }
 
     /// <summary>Locks the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
-    internal static void Lock(VolumeDraft draft, IEnumerable<Volume> copies, VolumeLock hold)
+    internal static void Lock(VolumeDraft draft, IEnumerable<Volume> copies, VolumeLock volumeLock)
     {
         foreach (var copy in copies)
-            draft.Put(copy with { Lock = hold with { StopsTasks = false } });
+            draft.Put(copy with { Lock = volumeLock with { StopsTasks = false } });
     }
 
     /// <summary>Locks the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
     internal static LockStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
-        VolumeLock hold, StopCause cause, DateTimeOffset now)
+        VolumeLock volumeLock, StopCause cause, DateTimeOffset now)
     {
         var gate = new AvailabilityGate(state, now);
         ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];
         if (StopPermit.Request(gate, users, cause, out var reason) is not { } permit)
             return new([], reason);
-        var stopping = hold with { StopsTasks = true };
+        var stopping = volumeLock with { StopsTasks = true };
         foreach (var copy in copies)
             draft.Put(copy with { Lock = stopping });
         return new(
             [.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
-    /// <summary>Whether a lock has stopped the task or its predecessor, and the replica has not recovered.</summary>
+    /// <summary>Whether the replica is unavailable because a lock has stopped this task or its predecessor.</summary>
     public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByLock(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
         || IsStartingAfterLock(state, task);
@@ -78,7 +77,7 @@ public static class VolumeLocks
         task is { Status.State: < TaskState.Running, Restart: { } restart }
         && state.Task(restart.Replaces) is { } old && EvictedByLock(old);
 
-    /// <summary>The copy's node is ready, and has reported every user of the copy as ended or suspended.</summary>
+    /// <summary>The copy's node is ready, and reports every task that uses the copy as ended or suspended.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
         copy.Lock is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
@@ -115,14 +114,16 @@ public static class VolumeLocks
     });
 
     /// <summary>Whether the operation that locked the copy has finished or was deleted.</summary>
-    public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Lock is { } hold
-        && StoredKinds.Of(hold.Table).Find(state.Unscoped, hold.Operation)
+    public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Lock is { } volumeLock
+        && StoredKinds.Of(volumeLock.Table).Find(state.Unscoped, volumeLock.Operation)
             is null or IVolumeOperation { IsFinished: true };
 
     /// <summary>The task mounts the copy itself, or gets it from another task by <c>--volumes-from</c>.</summary>
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
         VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
-        || (task.Grant?.Shared ?? []).Any(shared =>
-            Dependencies.Of(state.SpecOf(task)).Any(source => source.Volumes && source.Service == shared.Service)
+        || (task.Grant?.Shared ?? []).Any(shared => SharesVolumesOf(state, task, shared)
             && state.Task(shared.TaskId) is { } owner && Uses(state, owner, copy));
+
+    private static bool SharesVolumesOf(StateSnapshot state, ServiceTask task, SharedTask shared) =>
+        Dependencies.Of(state.SpecOf(task)).Any(source => source.Volumes && source.Service == shared.Service);
 }

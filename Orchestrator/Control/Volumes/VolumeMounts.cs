@@ -8,7 +8,8 @@ namespace Orchestrator.Control.Volumes;
 /// <param name="Name">in the form of <see cref="Volume.Name"/></param>
 public sealed record VolumeMount(string Name, Mount Mount)
 {
-    /// <summary>An existing volume takes precedence, because engines ignore a mount's options for it.</summary>
+    /// <summary>Whether the volume is on the node's own disk. An existing volume decides this, because Docker ignores a
+    /// mount's driver options for it.</summary>
     public bool IsLocalOn(Node? node) =>
         node?.Description.Volumes?.Find(Name)?.IsLocal ?? VolumeDrivers.IsLocal(Mount.Volume?.Driver);
 }
@@ -39,10 +40,10 @@ public static class VolumeMounts
         ];
     }
 
-    /// <summary>The volume's name is stable: a task's replacement gets the same name on any node.</summary>
+    /// <summary>Whether the mount is a volume with a stable name, which a replacement task gets on any node.</summary>
     public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
-        && !mount.IsScratch() && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name")
-        && !Uses(mount, ".Task.IP");
+        && !mount.IsScratch() && !HasPlaceholder(mount, ".Node.") && !HasPlaceholder(mount, ".Task.ID")
+        && !HasPlaceholder(mount, ".Task.Name") && !HasPlaceholder(mount, ".Task.IP");
 
     public static bool IsLocal(Mount mount) => IsNamed(mount) && VolumeDrivers.IsLocal(mount.Volume?.Driver);
 
@@ -50,13 +51,14 @@ public static class VolumeMounts
     public static bool MayContainUntrackedData(Mount mount) =>
         mount is { ReadOnly: false, Source.Length: > 0 } && !IsLocal(mount) && !mount.IsScratch();
 
-    public static bool IsPerSlot(Mount mount) => Uses(mount, ".Task.Slot") || Uses(mount, ".Task.Ordinal");
+    public static bool IsPerSlot(Mount mount) =>
+        HasPlaceholder(mount, ".Task.Slot") || HasPlaceholder(mount, ".Task.Ordinal");
 
     /// <summary>Several tasks of the service may mount a volume of the same name at the same time.</summary>
     public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>
         spec.Mode.IsPerNode || (AutoscaleOptions.MaxConcurrency(spec) > 1 && !IsPerSlot(mount));
 
-    /// <summary>The task's entry in <see cref="Volume.Slots"/>; null for a task of a global service.</summary>
+    /// <summary>The replica's name, as listed in <see cref="Volume.Slots"/>; null for a global service.</summary>
     public static string? SlotOf(StateSnapshot state, ServiceTask task) =>
         task.PinnedNode is null ? state.NameOf(task) : null;
 
@@ -77,7 +79,7 @@ public static class VolumeMounts
     public static bool HasRun(ServiceTask task) => task.NodeId is not null && (task.RunningSince is not null
         || task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Failed);
 
-    private static bool Uses(Mount mount, string field) =>
+    private static bool HasPlaceholder(Mount mount, string field) =>
         mount.Source.Contains("{{", StringComparison.Ordinal) && mount.Source.Contains(field, StringComparison.Ordinal);
 
     private static string Expand(string source, TemplateContext context)

@@ -6,13 +6,12 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Decides which volumes are <see cref="InUse"/>, and so must not be deleted. Pure.</summary>
-/// <remarks>A copy is the data of a local volume on one node, and has a record in the cluster state. Tasks use only
-/// active copies. A bound copy is the only active one, like a bound PersistentVolume. A copy becomes stale when another
-/// one replaces it, and is locked (Lock) during a backup, restore or move. A slot is a replica's number.</remarks>
+/// <summary>Decides whether a node's copy of a volume is <see cref="InUse"/>, and must not be deleted. Pure.</summary>
+/// <remarks>Tasks mount only active copies. A bound copy serves all tasks, like a bound PersistentVolume, and other
+/// copies serve individual replicas. A stale copy has been replaced by another one.</remarks>
 public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
-    private readonly Dictionary<NodeId, ILookup<string, Service>> _byNode = [];
+    private readonly Dictionary<NodeId, ILookup<string, Service>> _servicesByNode = [];
 
     private VolumeUsers Users => field ??= new(state);
 
@@ -25,7 +24,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         select (mount.Name, use.Service)).DistinctBy(use => (use.Name, use.Service.Id))
         .ToLookup(use => use.Name, use => use.Service);
 
-    /// <summary>The slots that have data, by qualified service name. They are stored as in <c>db.1</c>.</summary>
+    /// <summary>The slots that have data, by qualified service name. Parsed from names such as <c>db.1</c>.</summary>
     private ILookup<string, int> RecordedSlots => field ??= (
         from copy in state.Volumes.Values
         from slot in copy.Slots
@@ -42,8 +41,8 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     /// <returns>why the copy must not be deleted; null if it may be deleted</returns>
     public string? RefusalFor(Volume copy)
     {
-        if (VolumeLocks.ReasonOf(copy) is { } hold)
-            return $"{hold}: wait until that has finished, or cancel it";
+        if (VolumeLocks.ReasonOf(copy) is { } lockReason)
+            return $"{lockReason}: wait until that has finished, or cancel it";
         if (copy is { IsStale: true, IsIncomplete: false }) // an incomplete copy has no usable data
             return RefusalForInactive(copy.Name, mayBeNewerThanState: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
@@ -52,7 +51,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
             + $"start empty, scale it to 0 and run swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
     }
 
-    /// <summary>For Docker API requests, which identify a volume only by its name in the engine.</summary>
+    /// <summary>Checks a deletion through the Docker API, which identifies a volume by its Docker name.</summary>
     /// <inheritdoc cref="RefusalFor(Volume)"/>
     public string? RefusalFor(Node node, string engineName)
     {
@@ -63,7 +62,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         return isActiveOrLocked ? RefusalFor(stored!) : RefusalByName(node, engineName, stored);
     }
 
-    /// <summary>Checks an engine volume that the cluster state lists as inactive, or not at all. The node's inventory
+    /// <summary>Checks a Docker volume that the cluster state lists as inactive, or not at all. The node's inventory
     /// gives the volume's name in the cluster, and shows whether its data may be newer than the state.</summary>
     private string? RefusalByName(Node node, string engineName, Volume? stored)
     {
@@ -79,7 +78,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
             : null;
     }
 
-    /// <summary>While the active copy is unavailable, an inactive copy may have the only remaining data.</summary>
+    /// <summary>Protects an inactive copy while the active one is unavailable: it may have the only data.</summary>
     /// <param name="mayBeNewerThanState">true if the state may be outdated, as after a cluster restore</param>
     private string? RefusalForInactive(string name, bool mayBeNewerThanState)
     {
@@ -96,7 +95,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
         state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
         || Users.IsMissing(copy);
 
-    /// <summary>Scaling down releases the highest slots. A service scaled to 0 keeps all slots with data.</summary>
+    /// <summary>The slots whose data is needed. A service that is scaled to 0 needs all slots that have data.</summary>
     private IEnumerable<int> SlotsOf(Service service)
     {
         var mode = service.Spec.Mode;
@@ -116,10 +115,11 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
                 && task.Desired <= TaskState.Complete));
     }
 
-    /// <summary>The services by volume name, for names that depend on the node. The state has no such copies.</summary>
+    /// <summary>The services by volume name, for name templates that depend on the node or task. Such volumes have no
+    /// record in the cluster state.</summary>
     private ILookup<string, Service> ServicesByVolumeOn(Node node)
     {
-        if (_byNode.TryGetValue(node.Id, out var cached))
+        if (_servicesByNode.TryGetValue(node.Id, out var cached))
             return cached;
         var uses =
             from use in specs
@@ -128,7 +128,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
             from slot in VolumeMounts.IsPerSlot(mount) ? SlotsOf(use.Service) : [1]
             let task = new ServiceTask { Id = new("next"), ServiceId = use.Service.Id, Revision = 0, Slot = slot }
             select (Name: NameOf(mount, TemplateContext.Of(task, use.Spec, node)), use.Service);
-        return _byNode[node.Id] = uses.ToLookup(use => use.Name, use => use.Service);
+        return _servicesByNode[node.Id] = uses.ToLookup(use => use.Name, use => use.Service);
     }
 
     private static string NameOf(Mount mount, TemplateContext context)

@@ -3,9 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Updates volume records from task statuses. A record describes one copy: the local volume of that name on
-/// one node. The update is part of the transaction that stores the statuses, because an ended task may be deleted
-/// before a controller sees it. Pure.</summary>
+/// <summary>Updates the record of a node's copy of a volume when tasks report their statuses. The update is part of the
+/// transaction that stores the statuses, as an ended task may be deleted before a controller sees it. Pure.</summary>
 public static class VolumeProgress
 {
     /// <param name="reported">tasks with their new statuses</param>
@@ -19,9 +18,11 @@ public static class VolumeProgress
             foreach (var mount in VolumeMounts.Of(state, task))
                 ApplyStatus(state, draft, task, mount, neverCreated);
         // A backup, restore or move locks a volume and stops its tasks. The lock is broken if one of them resumes.
-        foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
-            if (draft.ActiveOn(copy.Name, copy.NodeId) is { Lock: { StopsTasks: true, IsBroken: false } hold } locked)
-                draft.Put(locked with { Lock = hold with { IsBroken = true } });
+        var resumed = reported.Where(Suspensions.HasResumed);
+        foreach (var copy in resumed.SelectMany(task => Suspensions.CopiesOf(state, task)))
+            if (draft.ActiveOn(copy.Name, copy.NodeId)
+                is { Lock: { StopsTasks: true, IsBroken: false } volumeLock } locked)
+                draft.Put(locked with { Lock = volumeLock with { IsBroken = true } });
         return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now));
     }
 

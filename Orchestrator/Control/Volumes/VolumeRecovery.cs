@@ -4,11 +4,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Repairs the volume table after a cluster restore by merging the volumes that one node reports. A volume
-/// can have a copy of its data on several nodes, and the table has one row per copy. Pure; single use.</summary>
+/// <summary>Repairs the volume table after a cluster restore by merging the volumes that one node reports. Each record
+/// in the table describes one node's copy of a volume. Pure; single use.</summary>
 /// <remarks>Tasks mount the active copy. A move, restore or failover activates a successor and marks the old copy as
 /// stale. A copy's generation is the time of its last such change. The node stores this metadata in an identity file,
-/// which may be newer than the restored row. The highest generation wins, so nodes may reconnect in any order.
+/// which may be newer than the restored record. The highest generation wins, so nodes may reconnect in any order.
 /// A bound copy serves all tasks, like a bound local PersistentVolume. A per-node copy serves only the replicas that
 /// are listed in its slots, such as <c>db.1</c>.</remarks>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
@@ -24,7 +24,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     public ImmutableArray<Change> Decide()
     {
-        // Merge active copies first, because MergeStale activates a stale copy if the volume has no complete row yet.
+        // Active copies come first, because MergeStale activates a stale copy if the volume has no complete one yet.
         var reported = node.Description.Volumes!.Volumes
             .Where(volume => volume is { IsLocal: true, Identity: { } identity } && HasNamespace(identity.Name))
             .OrderBy(volume => volume.Identity!.IsStale).ThenByDescending(volume => volume.Identity!.Generation);
@@ -61,7 +61,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         };
 
     private bool IsBeingRemoved(Volume copy) =>
-        _table.CopiesOf(copy.Name).Any(row => row.Key == copy.Key && row.Removal.Length > 0);
+        _table.CopiesOf(copy.Name).Any(stored => stored.Key == copy.Key && stored.Removal.Length > 0);
 
     /// <summary>Merges the successor that a stale copy names. If the cluster state was lost just after the cutover of a
     /// move or restore, the successor's own node may not have updated its identity file yet.</summary>
@@ -87,7 +87,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// <summary>The volume was deleted while this copy was missing from the table. Requests its deletion too.</summary>
     private void MergeRemoved(Volume copy, Volume tombstone)
     {
-        var existing = _table.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
+        var existing = _table.CopiesOf(copy.Name).FirstOrDefault(stored => stored.Key == copy.Key);
         if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
         // Keep a pending removal unless it is older than the copy, in which case the node would reject it.
@@ -99,31 +99,31 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         });
     }
 
-    /// <summary>Without an active row, tasks would start with an empty volume. To prevent that, a stale copy is stored
+    /// <summary>Without an active copy, tasks would start with an empty volume. To prevent that, a stale copy is stored
     /// as active until its successor is reported. Its node refuses to mount it in the meantime
     /// (<see cref="VolumeReference.IsSuperseded"/>).</summary>
     private void MergeStale(Volume copy)
     {
-        var rows = _table.CopiesOf(copy.Name);
-        if (rows.Any(row => IsSameCopy(row, copy)))
+        var storedCopies = _table.CopiesOf(copy.Name);
+        if (storedCopies.Any(stored => IsSameCopy(stored, copy)))
             return;
-        if (!copy.IsIncomplete && rows.All(row => row.IsIncomplete))
+        if (!copy.IsIncomplete && storedCopies.All(stored => stored.IsIncomplete))
             _table.PutKeepingGeneration(copy with { IsStale = false, StoredGeneration = 1 }); // any successor wins
         else
             _table.PutKeepingGeneration(copy);
     }
 
-    /// <summary>Activates the copy in place of the rows that conflict with it, unless the table is newer.</summary>
+    /// <summary>Activates the copy in place of the records that conflict with it, unless they are newer.</summary>
     private void MergeActive(Volume copy)
     {
-        var conflicting = _table.CopiesOf(copy.Name).Where(row => IsSameCopy(row, copy) || ConflictsWith(row, copy))
-            .ToArray();
-        var isTableNewer = conflicting.Any(row => row.Generation >= copy.Generation || IsRemovalOf(row, copy));
-        var hasActiveRow = Array.Exists(conflicting, row => row.IsActive);
-        if (isTableNewer || (!hasActiveRow && WasResetAfter(copy)))
+        var conflicting = _table.CopiesOf(copy.Name)
+            .Where(stored => IsSameCopy(stored, copy) || ConflictsWith(stored, copy)).ToArray();
+        var isTableNewer = conflicting.Any(stored => stored.Generation >= copy.Generation || IsRemovalOf(stored, copy));
+        var hasActiveCopy = Array.Exists(conflicting, stored => stored.IsActive);
+        if (isTableNewer || (!hasActiveCopy && WasResetAfter(copy)))
             return;
-        var existing = Array.Find(conflicting, row => row.Key == copy.Key);
-        var inheritedSlots = conflicting.SelectMany(row => Supersede(row, copy)).ToArray();
+        var existing = Array.Find(conflicting, stored => stored.Key == copy.Key);
+        var inheritedSlots = conflicting.SelectMany(stored => Supersede(stored, copy)).ToArray();
         _table.PutKeepingGeneration(copy with
         {
             Meta = existing?.Meta ?? copy.Meta,
@@ -136,36 +136,36 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         });
     }
 
-    /// <summary>Compares IDs, because a restored removal may belong to an older volume with the same name.</summary>
-    private bool IsRemovalOf(Volume row, Volume copy) =>
-        row.Removal.Length > 0 && (row.Id == copy.Id || state.Format < Formats.Version05);
+    /// <summary>Whether the record is a pending removal of this copy. Compares IDs, because the removal may belong to
+    /// an older volume with the same name.</summary>
+    private bool IsRemovalOf(Volume stored, Volume copy) =>
+        stored.Removal.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
 
-    /// <summary>Whether <c>volume reset</c> marked a row as stale after the copy became active. Rows that were already
-    /// stale when they were added are ignored: a failover also marks the old copy as stale after it has activated
-    /// the new one, and that is not a reset.</summary>
-    private bool WasResetAfter(Volume copy) => copy.IsBound && _table.CopiesOf(copy.Name).Any(row =>
-        row is { IsStale: true, IsIncomplete: false, IsPerNode: false } && row.Generation > copy.Generation
-        && row.Generation >= row.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale while in the table
+    /// <summary>Whether <c>volume reset</c> marked a record as stale after the copy became active. Ignores records that
+    /// were added as stale: a failover also marks the old copy as stale after it activates the new one.</summary>
+    private bool WasResetAfter(Volume copy) => copy.IsBound && _table.CopiesOf(copy.Name).Any(stored =>
+        stored is { IsStale: true, IsIncomplete: false, IsPerNode: false } && stored.Generation > copy.Generation
+        && stored.Generation >= stored.Meta.CreatedAt.ToUnixTimeMilliseconds()); // it became stale while in the table
 
-    /// <summary>Replaces a conflicting row with the newer copy, and evicts the tasks that use outdated data.</summary>
+    /// <summary>Replaces a conflicting record with the newer copy, and evicts the tasks with outdated data.</summary>
     /// <returns>the slots that the copy takes over</returns>
-    private ImmutableArray<string> Supersede(Volume row, Volume copy)
+    private ImmutableArray<string> Supersede(Volume stored, Volume copy)
     {
-        var mountingTasks = VolumeLocks.UsersOf(state, row);
-        // Only some replicas have failed over to a copy with different data, so the row keeps its other slots.
-        if (row.IsPerNode && copy.IsPerNode && row.NodeId != copy.NodeId && row.DataId != copy.DataId)
+        var mountingTasks = VolumeLocks.UsersOf(state, stored);
+        // Only some replicas have failed over to a copy with different data, so the record keeps its other slots.
+        if (stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && stored.DataId != copy.DataId)
         {
             Evict(mountingTasks.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
-            _table.PutKeepingGeneration(row with { Slots = row.Slots.RemoveRange(copy.Slots) });
+            _table.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });
             return [];
         }
-        if (row.Key != copy.Key || row.Id != copy.Id) // with the same key and id, the tasks already use this data
+        if (stored.Key != copy.Key || stored.Id != copy.Id) // with the same key and ID, the tasks already use this data
             Evict(mountingTasks, copy);
-        if (!IsSameCopy(row, copy))
-            _table.PutKeepingGeneration(row with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
-        else if (row.Key != copy.Key)
-            _table.Delete(row); // the host has a new node id
-        return row.Slots;
+        if (!IsSameCopy(stored, copy))
+            _table.PutKeepingGeneration(stored with { IsStale = true, Slots = [], StoredGeneration = copy.Generation });
+        else if (stored.Key != copy.Key)
+            _table.Delete(stored); // the host has a new node id
+        return stored.Slots;
     }
 
     private void Evict(IEnumerable<ServiceTask> tasks, Volume copy)
@@ -176,12 +176,12 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
                 task.Key, Change.Update(permit.Evict(task, $"volume {copy.DisplayName} has a newer copy")));
     }
 
-    private static bool IsSameCopy(Volume row, Volume copy) => row.Id == copy.Id || row.Key == copy.Key;
+    private static bool IsSameCopy(Volume stored, Volume copy) => stored.Id == copy.Id || stored.Key == copy.Key;
 
-    /// <summary>Whether the row and the copy cannot both be active.</summary>
-    private static bool ConflictsWith(Volume row, Volume copy) =>
-        row.IsActive && (row.NodeId == copy.NodeId || ServeSameTask(row, copy));
+    /// <summary>Whether the stored and the reported copy cannot both be active.</summary>
+    private static bool ConflictsWith(Volume stored, Volume copy) =>
+        stored.IsActive && (stored.NodeId == copy.NodeId || ServeSameTask(stored, copy));
 
-    private static bool ServeSameTask(Volume row, Volume copy) =>
-        copy.IsBound ? row.IsBound || !row.Slots.IsEmpty : row.Slots.Intersect(copy.Slots).Any();
+    private static bool ServeSameTask(Volume stored, Volume copy) =>
+        copy.IsBound ? stored.IsBound || !stored.Slots.IsEmpty : stored.Slots.Intersect(copy.Slots).Any();
 }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Finds the tasks that use each volume. Use is derived from the tasks, so it is never stale.</summary>
+/// <summary>Finds the tasks that use each volume. The result is computed from the tasks, and not stored.</summary>
 public sealed class VolumeUsers(StateSnapshot state)
 {
     private ILookup<(string Name, NodeId? Node), ServiceTask> TasksByVolumeAndNode => field ??= (

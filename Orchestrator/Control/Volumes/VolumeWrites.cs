@@ -5,31 +5,31 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per request. A copy is a
-/// volume's data on one node. It is active while tasks may mount it, and stale once replaced. A bound copy pins all the
-/// volume's tasks to its node, like a local PersistentVolume. Other active copies pin only the replicas in their
-/// <c>Slots</c>. A move, backup or restore locks a copy through <see cref="Volume.Lock"/>. A copy is incomplete until
-/// the move or restore has finished writing it.
+/// Computes the changes for <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per request. A node's copy
+/// of the volume is active while tasks may mount it, and stale once replaced. It is incomplete until a move or restore
+/// has finished writing it. A bound copy pins all the volume's tasks to its node, like a local PersistentVolume. Other
+/// active copies pin only the replicas in their <c>Slots</c>.
 /// </summary>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
 public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
-    private readonly string _plainName = EngineNames.DisplayName(name);
+    private readonly string _displayName = EngineNames.DisplayName(name);
     private readonly VolumeUsers _users = new(state);
     private readonly VolumeDraft _draft = new(state, now);
 
     /// <summary>Requests the deletion of the data. Each record is removed once its node has confirmed that.</summary>
     /// <param name="node">null: on all nodes</param>
-    /// <param name="onlyStale">selects stale copies, except leftover incomplete ones: their data may be newest</param>
-    /// <param name="incomplete">engine name of the one incomplete copy to delete; null for the default</param>
+    /// <param name="onlyStale">deletes only stale copies; abandoned incomplete ones may be the newest, and stay</param>
+    /// <param name="incomplete">the Docker name of the one incomplete copy to delete; null for the default</param>
     /// <param name="force">also deletes the volume of a service that a user has scaled to 0</param>
     public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)
     {
         var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
             .Where(copy => IsSelected(copy, onlyStale, incomplete)).ToArray();
+        if (_draft.CopiesOf(name).Count == 0)
+            throw VolumeRefusals.NotFound(name);
         if (copies.Length == 0)
-            throw _draft.CopiesOf(name).Count == 0 ? VolumeRefusals.NotFound(name) : StorageException.Missing(
-                $"volume {_plainName} has no such copy: see swarmnet volume ls");
+            throw StorageException.Missing($"volume {_displayName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
         var needs = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
@@ -45,7 +45,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         return [.. conditions, .. _draft.Changes];
     }
 
-    /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
+    /// <summary>Makes the next task start on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
         VolumeRefusals.RequireUnlocked(_draft.CopiesOf(name));
@@ -60,8 +60,8 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         return [.. _draft.Changes, .. Evictions(replaced)];
     }
 
-    /// <summary>The next task starts on the copy that exists on this node. No data is deleted.</summary>
-    /// <param name="chosen">engine name of the copy; empty for the default</param>
+    /// <summary>Makes the next task start on the copy that exists on this node. No data is deleted.</summary>
+    /// <param name="chosen">the Docker name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
         VolumeRefusals.RequireUnlocked(_draft.CopiesOf(name));
@@ -83,10 +83,10 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 
     private static bool IsSelected(Volume copy, bool onlyStale, string? incomplete) => incomplete is not null
         ? copy.IsIncomplete && copy.EngineName == incomplete
-        : !onlyStale || (copy.IsStale && !IsLeftoverIncomplete(copy));
+        : !onlyStale || (copy.IsStale && !IsAbandonedIncomplete(copy));
 
     /// <summary>An incomplete copy that is no longer locked by the move or restore that was writing it.</summary>
-    private static bool IsLeftoverIncomplete(Volume copy) => copy is { IsIncomplete: true, Lock: null };
+    private static bool IsAbandonedIncomplete(Volume copy) => copy is { IsIncomplete: true, Lock: null };
 
     private static bool PinsTasks(Volume copy) => copy.IsBound || !copy.Slots.IsEmpty;
 
@@ -97,7 +97,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
             _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
         else // version 0.2 or earlier
-            throw StorageException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
+            throw StorageException.Conflict($"volume {_displayName} is on node {copy.Hostname}, which cannot "
                 + "remove volumes: it needs this version of swarmnet");
     }
 
@@ -119,10 +119,10 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
             .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
         if (target is null && chosen.Length > 0)
             throw StorageException.Missing(
-                $"volume {_plainName} has no copy {chosen} on node {node.Description.Hostname}");
+                $"volume {_displayName} has no copy {chosen} on node {node.Description.Hostname}");
         if (target is not { Removal.Length: 0 })
-            throw StorageException.Conflict($"node {node.Description.Hostname} has no local volume {_plainName}: "
-                + "create it there with docker volume create" + (name == _plainName ? "" : $" {name}")
+            throw StorageException.Conflict($"node {node.Description.Hostname} has no local volume {_displayName}: "
+                + "create it there with docker volume create" + (name == _displayName ? "" : $" {name}")
                 + ", and copy the data into it first");
         return target;
     }
@@ -139,8 +139,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <summary>Creates a record for a copy that was created by hand, or that a restored state lacks.</summary>
     private Volume NewRecordFor(Node node, string engineName)
     {
-        var row = _draft.New(name, node, requestId) with { IsStale = true };
-        return node.Description.Volumes?.Find(engineName)?.CopyOf == name ? row with { EngineName = engineName } : row;
+        var copy = _draft.New(name, node, requestId) with { IsStale = true };
+        var belongsToVolume = node.Description.Volumes?.Find(engineName)?.CopyOf == name;
+        return belongsToVolume ? copy with { EngineName = engineName } : copy;
     }
 
     /// <summary>Normally all active copies. If some are unavailable, only those and the unused ones are replaced, so
@@ -162,7 +163,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 && state.Node(task.NodeId!.Value) is { IsDown: false })
             .Select(state.NameOf).Distinct().Order(StringComparer.Ordinal).ToArray();
         if (running.Length > 0)
-            throw StorageException.InUse($"volume {_plainName} is in use by task {running[0]}"
+            throw StorageException.InUse($"volume {_displayName} is in use by task {running[0]}"
                 + (running.Length > 1 ? $" and {running.Length - 1} more" : "")
                 + ": remove the service or scale it to 0 first");
         foreach (var copy in copies)
@@ -179,7 +180,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
         var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
             .OfType<Node>().Where(node => node.IsDown);
-        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_plainName} was reset")))
+        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_displayName} was reset")))
             .Concat(down.Select(Change.Require));
     }
 }

@@ -31,13 +31,13 @@ public sealed class WriterGate
             : [.. active.Where(task => task.Status.State == TaskState.Running).SelectMany(SourcesOf)];
     }
 
-    /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it</param>
+    /// <param name="awaited">a predecessor to ignore, because the task's node itself waits for it to stop</param>
     public bool Blocks(ServiceTask task, ServiceTask? awaited = null)
     {
         if (!_liveBySlot.Contains(task.SlotKey) && _otherWriters.Count == 0)
             return false;
-        // The task's node and sources are known only once it is Ready (prepared, but not started) on a live node.
-        // Until then, a predecessor's lost node may also return.
+        // A task's node and sources are final only once it is Ready (prepared, but not started) on a live node. It is
+        // blocked until then, also because a predecessor's lost node may return in the meantime.
         var isUnprepared = task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task);
         return isUnprepared || PredecessorOf(task, awaited) is not null;
     }
@@ -64,7 +64,8 @@ public sealed class WriterGate
         where Conflicts(task, old, isShared: _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
         select old;
 
-    /// <summary>Some overlaps are tolerated, because one hung engine must not block a service on all nodes.</summary>
+    /// <summary>Whether the task must wait for the old writer. Some concurrent writers are tolerated, because one hung
+    /// Docker engine must not block a service on all nodes.</summary>
     /// <param name="isShared">whether running tasks of the service already write to the source</param>
     private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared)
     {

@@ -25,7 +25,7 @@ internal static class SoleManager
         // A node may have volumes that the backup lacks. Tasks with volumes wait until each node reports its volumes.
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
-        // A volume that was still being filled at backup time may have the current data now, so its lock is removed.
+        // A volume that was still incomplete at backup time may have the current data now, so it is unlocked.
         var volumes = VolumeLocks.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [

@@ -2,8 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>Finds and creates the stored records of volume moves between nodes. A copy is a named volume's data on one
-/// node. A move locks its source and target copies with a <see cref="VolumeLock"/>. Pure.</summary>
+/// <summary>Finds and creates the stored records of volume moves. A move locks the source node's copy of the volume and
+/// the target node's copy with a <see cref="VolumeLock"/>. Pure.</summary>
 public static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
@@ -39,6 +39,6 @@ public static class MoveRecords
     public static Volume[] CopiesOn(StateSnapshot state, VolumeMove move, NodeId? node) =>
     [
         .. move.Volumes.SelectMany(name => state.Volumes.StartingWith($"{name}/{node?.Value}/"))
-            .Select(row => row.Value).Where(copy => copy.Lock?.Operation == move.Id),
+            .Select(pair => pair.Value).Where(copy => copy.Lock?.Operation == move.Id),
     ];
 }

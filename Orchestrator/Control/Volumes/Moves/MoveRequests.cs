@@ -3,15 +3,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>
-/// Starts and cancels the move of a local volume to another node. A move locks all volumes that must move together,
-/// against other moves, backups and restores. A copy is a volume's data on one node. It is active ("current" in
-/// messages) until it is replaced or its removal is requested. Pure.
-/// </summary>
+/// <summary>Starts and cancels the move of a local volume to another node. A move locks all volumes that must move
+/// together, which blocks other moves, backups and restores. Pure.</summary>
 public static class MoveRequests
 {
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
-    /// <param name="source">null if the volume has one copy</param>
+    /// <param name="source">selects one node's copy of the volume; null if the volume has only one copy</param>
     public static ImmutableArray<Change> Start(
         StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now)
     {
@@ -20,9 +17,9 @@ public static class MoveRequests
             throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
         VolumeRefusals.RequireUnlocked(group.Copies);
-        return (group.SourceProblem() ?? group.TargetProblem(target)) is { } reason
-            ? throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}")
-            : MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
+        if ((group.SourceProblem() ?? group.TargetProblem(target)) is { } reason)
+            throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}");
+        return MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
     }
 
     /// <summary>Only possible before the cutover. The leader stops the transfer, and then releases the locks.</summary>
@@ -38,19 +35,22 @@ public static class MoveRequests
                 $"several copies of volume {EngineNames.DisplayName(name)} are being moved: select one with --from"),
         };
 
-    /// <summary>Chooses an active copy. A bound copy, which all tasks of the volume use, is preferred.</summary>
+    /// <summary>Chooses the copy to move among those that tasks may mount. Prefers the bound copy, which all tasks of
+    /// the volume use.</summary>
     private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
     {
-        var plainName = EngineNames.DisplayName(name);
+        var displayName = EngineNames.DisplayName(name);
         var active = copies.Where(copy => copy.IsActive && (source is null || copy.NodeId == source.Id)).ToList();
-        return active.Find(copy => copy.IsBound) ?? active switch
+        if (active.Find(copy => copy.IsBound) is { } bound)
+            return bound;
+        return active switch
         {
             [var only] => only,
             [] when copies.Count == 0 => throw VolumeRefusals.NotFound(name),
-            [] => throw StorageException.Missing($"volume {plainName} has no current copy"
+            [] => throw StorageException.Missing($"volume {displayName} has no current copy"
                 + $"{(source is null ? "" : $" on node {source.Description.Hostname}")}: see swarmnet volume ls"),
             _ => throw StorageException.Conflict(
-                $"volume {plainName} has copies on several nodes: select one with --from"),
+                $"volume {displayName} has copies on several nodes: select one with --from"),
         };
     }
 }

@@ -10,8 +10,8 @@ public sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComman
 /// <summary>
 /// The state machine of a volume move. As in live migration, data is copied in passes while the tasks run (Copying,
 /// Waiting). Then the tasks stop (Stopping), and a final pass copies the rest (Finishing). After the cutover, the tasks
-/// start on the target (Starting). An interruption returns to Preparing. A copy is a volume's data on one node. The
-/// source and target copies are locked (<see cref="VolumeLock"/>) meanwhile. Pure; one instance for each decision.
+/// start on the target (Starting). An interruption returns to Preparing. Until the cutover, the move locks both nodes'
+/// copies of each volume (<see cref="VolumeLock"/>). Pure; one instance for each decision.
 /// </summary>
 /// <param name="transfer">null if this leader has no streams for the move</param>
 public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
@@ -38,9 +38,9 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private readonly VolumeDraft _volumeChanges = new(state, now);
 
-    private Volume[] Sources => field ??= MoveRecords.CopiesOn(state, move, move.Source);
+    private Volume[] SourceCopies => field ??= MoveRecords.CopiesOn(state, move, move.Source);
 
-    private Volume[] Targets => field ??= MoveRecords.CopiesOn(state, move, move.Target);
+    private Volume[] TargetCopies => field ??= MoveRecords.CopiesOn(state, move, move.Target);
 
     private Node[] Nodes => [state.Node(move.Source)!, state.Node(move.Target!.Value)!];
 
@@ -62,7 +62,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return transfer.IsFatal ? Fail(error) : Interrupt(error);
         if (Array.Find(Nodes, node => node.IsDown) is { } down)
             return Interrupt($"node {down.Description.Hostname} is down");
-        if (Sources.Any(copy => copy.Lock!.IsBroken)) // the node resumed a stopped task, so the data may have changed
+        if (SourceCopies.Any(copy => copy.Lock!.IsBroken)) // a stopped task has resumed, so the data may have changed
             return Interrupt(Suspensions.ResumedError);
         return transfer is null ? OpenTransfer() : Advance(transfer);
     }
@@ -102,8 +102,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         };
     }
 
-    /// <summary>The receiver may write only after this change commits. The commit proves that the attempt is still the
-    /// current one, after its receiver has replaced those of all other attempts.</summary>
+    /// <summary>Records a new attempt. Its receiver has already replaced the receivers of earlier attempts, but may
+    /// write only after this change commits, because the commit proves that no newer attempt exists.</summary>
     private MoveDecision BeginAttempt(TransferStatus status) => new([Update(WithPhase(VolumeMovePhase.Copying) with
     {
         Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
@@ -119,31 +119,31 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return MoveGroup.NodeProblem(null, move.SourceName);
         if (state.Node(move.Target!.Value) is null)
             return MoveGroup.NodeProblem(null, move.TargetName);
-        return Sources.Count(copy => copy.IsActive) < move.Volumes.Length || Targets.Length < move.Volumes.Length
-            ? "a failover, a rejoined node or a recovery of the cluster has changed the volume"
-            : null;
+        var hasLostCopy = SourceCopies.Count(copy => copy.IsActive) < move.Volumes.Length
+            || TargetCopies.Length < move.Volumes.Length;
+        return hasLostCopy ? "a failover, a rejoined node or a recovery of the cluster has changed the volume" : null;
     }
 
-    private MoveDecision ReportProgress(TransferStatus busy) => busy.IsStarted && SinceUpdate >= ProgressInterval
-        && (busy.Passes, busy.Bytes) != (move.Pass, move.Bytes)
-            ? new([Update(move with { Pass = busy.Passes, Bytes = busy.Bytes })])
+    private MoveDecision ReportProgress(TransferStatus status) =>
+        status.IsStarted && SinceUpdate >= ProgressInterval && (status.Passes, status.Bytes) != (move.Pass, move.Bytes)
+            ? new([Update(move with { Pass = status.Passes, Bytes = status.Bytes })])
             : MoveDecision.Nothing;
 
-    private MoveDecision StopTasks(TransferStatus idle)
+    private MoveDecision StopTasks(TransferStatus status)
     {
         if (ReasonToWait() is { } reason)
-            return Wait(idle, reason);
+            return Wait(status, reason);
         if (ValidationError() is { } error)
             return Fail(error);
         var stop =
-            VolumeLocks.Stop(state, _volumeChanges, Sources, MoveRecords.LockOf(move), StopCause.VolumeCopy, now);
+            VolumeLocks.Stop(state, _volumeChanges, SourceCopies, MoveRecords.LockOf(move), StopCause.VolumeCopy, now);
         if (stop.Waiting is { } blocker)
-            return Wait(idle, blocker);
+            return Wait(status, blocker);
         var stopping = WithPhase(VolumeMovePhase.Stopping) with { Stops = move.Stops + 1, StoppedAt = now, Bytes = 0 };
         return new([Update(stopping), .. _volumeChanges.Changes, .. stop.Changes]);
     }
 
-    private MoveDecision Wait(TransferStatus idle, string reason)
+    private MoveDecision Wait(TransferStatus status, string reason)
     {
         if (move.Phase != VolumeMovePhase.Waiting)
             return new([Update(WithPhase(VolumeMovePhase.Waiting, reason))]);
@@ -151,37 +151,38 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return Fail($"it waited {WaitTimeout.TotalMinutes:0} minutes because {reason}");
         if (move.Message != reason)
             return new([Update(move with { Message = reason })]);
-        return now - idle.ActiveAt >= WaitingPassInterval ? new([], TransferCommand.Pass) : MoveDecision.Nothing;
+        return now - status.ActiveAt >= WaitingPassInterval ? new([], TransferCommand.Pass) : MoveDecision.Nothing;
     }
 
     private string? ReasonToWait()
     {
-        if (VolumeLocks.JobUsing(state, Sources) is { } job)
+        if (VolumeLocks.JobUsing(state, SourceCopies) is { } job)
             return $"task {state.NameOf(job)} of a job is using the volume";
         return UnreadyNode() is { } node ? $"node {node.Description.Hostname} is not responding" : null;
     }
 
     private Node? UnreadyNode() => Array.Find(Nodes, node => !node.IsReady);
 
-    /// <summary>Services and nodes may have changed since the move began.</summary>
+    /// <summary>Validates the move again, because services and nodes may have changed since it began.</summary>
     private string? ValidationError()
     {
-        var group = new MoveGroup(state, Sources, now);
-        return group.Copies.Skip(Sources.Length).FirstOrDefault() is { } added
+        var group = new MoveGroup(state, SourceCopies, now);
+        return group.Copies.Skip(SourceCopies.Length).FirstOrDefault() is { } added
             ? $"a task now also mounts volume {added.DisplayName}: start the move again"
             : group.SourceProblem() ?? group.TargetProblem(state.Node(move.Target!.Value)!);
     }
 
-    private IEnumerable<ServiceTask> MountingTasks() => Sources.SelectMany(copy => VolumeLocks.UsersOf(state, copy));
+    private IEnumerable<ServiceTask> MountingTasks() =>
+        SourceCopies.SelectMany(copy => VolumeLocks.UsersOf(state, copy));
 
     private MoveDecision AwaitStop()
     {
-        if (Sources.All(copy => VolumeLocks.AreUsersStopped(state, copy)))
+        if (SourceCopies.All(copy => VolumeLocks.AreUsersStopped(state, copy)))
             return new([Update(WithPhase(VolumeMovePhase.Finishing))], TransferCommand.FinalPass);
-        return FailIfStopIsLate(MountingTasks().Where(task => !Suspensions.IsStopped(task)));
+        return FailIfStopTimedOut(MountingTasks().Where(task => !Suspensions.IsStopped(task)));
     }
 
-    private MoveDecision FailIfStopIsLate(IEnumerable<ServiceTask> users)
+    private MoveDecision FailIfStopTimedOut(IEnumerable<ServiceTask> users)
     {
         var late = users.FirstOrDefault(task =>
             TimeInPhase > StopTimeout + (state.StopGraceOf(task.ServiceId) ?? Defaults.StopGracePeriod));
@@ -190,17 +191,17 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private MoveDecision CutOver()
     {
-        // An unresponsive node soon becomes ready or down.
+        // Wait for an unresponsive node: it will soon be either ready or down.
         if (UnreadyNode() is not null)
             return MoveDecision.Nothing;
         if (ValidationError() is { } error)
             return Fail(error);
         // Evicts suspended tasks, which the source node could resume on the old copy. The stop timeout starts again.
-        if (Suspensions.EvictMountingTasks(state, Sources, now) is { IsEmpty: false } evictions)
+        if (Suspensions.EvictMountingTasks(state, SourceCopies, now) is { IsEmpty: false } evictions)
             return new([Update(WithPhase(VolumeMovePhase.Finishing)), .. evictions]);
         if (MountingTasks().Any())
-            return FailIfStopIsLate(MountingTasks());
-        foreach (var (source, target) in Sources.Zip(Targets))
+            return FailIfStopTimedOut(MountingTasks());
+        foreach (var (source, target) in SourceCopies.Zip(TargetCopies))
             VolumeCutover.Complete(_volumeChanges, target, [source]);
         return new([Update(WithPhase(VolumeMovePhase.Starting)), .. _volumeChanges.Changes]);
     }
@@ -218,10 +219,10 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             : new([Update(WithPhase(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
     }
 
-    private static bool IsYetToStart(ServiceTask task) => // Run: 0 excludes jobs
+    private static bool IsYetToStart(ServiceTask task) => // Run is 0 unless the task belongs to a job
         task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task);
 
-    /// <summary>A bound copy is used by every task that mounts its name; a per-node copy only by its slots.</summary>
+    /// <summary>A bound copy serves every task that mounts the volume. Others serve only the listed replicas.</summary>
     private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.Of(state, task).Any(mount =>
         copies.Any(copy => copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
 
@@ -234,8 +235,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
             return Fail($"{reason}; gave up after {(isPreparing ? "waiting" : "repeated interruptions")}");
         if (isPreparing && transfer is null && move.Message == reason)
             return MoveDecision.Nothing; // already recorded
-        if (Sources.Any(copy => copy.Lock!.StopsTasks)) // keep the lock, but let the tasks resume
-            VolumeLocks.Lock(_volumeChanges, Sources, MoveRecords.LockOf(move));
+        if (SourceCopies.Any(copy => copy.Lock!.StopsTasks)) // keep the lock, but let the tasks resume
+            VolumeLocks.Lock(_volumeChanges, SourceCopies, MoveRecords.LockOf(move));
         var next = isPreparing ? move with { Message = reason } : WithPhase(VolumeMovePhase.Preparing, reason);
         return new([Update(next), .. _volumeChanges.Changes], TransferCommand.Close);
     }
@@ -246,8 +247,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         var isSourceIntact = IsSourceIntact();
         // If the source is damaged, the partial data that an attempt has sent to the target may be all that is left.
-        var keepsTargets = !isSourceIntact && move.Attempts > 0 && Targets.Length > 0;
-        foreach (var copy in Sources.Concat(Targets))
+        var keepsTargets = !isSourceIntact && move.Attempts > 0 && TargetCopies.Length > 0;
+        foreach (var copy in SourceCopies.Concat(TargetCopies))
             if (keepsTargets)
                 VolumeLocks.ReleaseAndKeep(_volumeChanges, copy);
             else
@@ -267,7 +268,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         var volumeUsers = new VolumeUsers(state);
         return transfer?.FailedNode != move.Source
             && state.Node(move.Source) is { IsReady: true, Description.RuntimeError.Length: 0 }
-            && Sources.Count(copy => copy.IsActive && !volumeUsers.IsMissing(copy)) == move.Volumes.Length;
+            && SourceCopies.Count(copy => copy.IsActive && !volumeUsers.IsMissing(copy)) == move.Volumes.Length;
     }
 
     private MoveDecision Expire()

@@ -21,7 +21,6 @@ public sealed record TransferStatus
     /// <summary>Bytes read in the latest pass.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>Bytes read in the previous pass.</summary>
     public long PreviousBytes { get; init; }
 
     /// <summary>When the latest frame arrived, or the step began.</summary>

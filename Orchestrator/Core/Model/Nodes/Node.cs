@@ -21,7 +21,7 @@ public sealed record Node : IStoreObject
     /// <summary>Where other nodes reach this manager, <c>ip:port</c>; empty for a worker.</summary>
     [Key(5)] public string ManagerAddress { get; init; } = "";
 
-    /// <summary>1, 2, …: identifies the node in networks. The lowest free number; 0 until assigned.</summary>
+    /// <summary>Identifies the node in networks. Assigned as the lowest free number from 1; 0 until then.</summary>
     [Key(6)] public int Number { get; init; }
 
     /// <summary>Null until an agent that can follow a CA rotation has connected.</summary>
@@ -114,7 +114,7 @@ public sealed record NodeDescription
     /// <summary>The part of <see cref="Resources"/> that the administrator reserves for the host itself.</summary>
     [Key(10)] public NodeResources Reserved { get; init; } = new();
 
-    /// <summary>Null from version 0.1, which does not support networks.</summary>
+    /// <summary>Null if the node runs version 0.1, which does not support networks.</summary>
     [Key(11)] public NodeNetworking? Networking { get; init; }
 
     [Key(12)] public AgentAbilities Abilities { get; init; }
@@ -237,13 +237,10 @@ public sealed record NodeStatus
 
     public NodeConditions Conditions => StoredConditions ?? ReleasedTexts.ConditionsOf(this);
 
-    /// <inheritdoc cref="NodeConditions.Left"/>
     public bool HasLeft => State == NodeState.Down && Conditions.HasFlag(NodeConditions.Left);
 
-    /// <inheritdoc cref="NodeConditions.Fenced"/>
     public bool IsFenced => State == NodeState.Down && Conditions.HasFlag(NodeConditions.Fenced);
 
-    /// <inheritdoc cref="NodeConditions.NoDaemon"/>
     public bool HasNoDaemon => Conditions.HasFlag(NodeConditions.NoDaemon);
 
     public NodeStatus AsFenced() => this with

@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Stops a task's containers while a backup, restore or move has reserved its volumes (<see cref="VolumeLock"/>). The
+/// Stops a task's containers while a backup, restore or move has locked its volumes (<see cref="VolumeLock"/>). The
 /// task keeps its state, its resources and its containers, so its node can resume it without a manager.
 /// </summary>
 [MessagePackObject]
@@ -15,13 +15,13 @@ public sealed record Suspension
     /// <summary>For example <c>volume data is being backed up</c>.</summary>
     [Key(1)] public required string Reason { get; init; }
 
-    /// <summary>By the leader's clock.</summary>
+    /// <summary>When the suspension was requested, by the leader's clock.</summary>
     [Key(2)] public DateTimeOffset At { get; init; }
 
     /// <summary>The node resumes the task this long after <see cref="SuspensionStatus.Since"/>.</summary>
     [Key(3)] public TimeSpan Limit { get; init; }
 
-    /// <summary>The <see cref="Volume.EngineName"/> of each reserved volume on the task's node.</summary>
+    /// <summary>The <see cref="Volume.EngineName"/> of each locked volume on the task's node.</summary>
     [Key(4)] public ImmutableArray<string> Volumes { get; init; } = [];
 
     /// <returns>null if the node has not begun this suspension</returns>

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>An engine creates an anonymous volume for each <c>VOLUME</c> of an image, unless a mount has exactly that
-/// target. A mount of a parent directory does not get the data, and the next task starts without it.</summary>
+/// <summary>Warns about the <c>VOLUME</c> paths of an image that no mount targets exactly. Docker creates an anonymous
+/// volume there, even if a parent directory is mounted, so the next task starts without the data.</summary>
 public static class ImageVolumes
 {
     public const int MaxPaths = 8;

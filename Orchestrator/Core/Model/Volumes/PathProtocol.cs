@@ -2,11 +2,10 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Requests one <see cref="PathReport"/> on bind mount sources from an agent. Since version 0.5.</summary>
+/// <summary>Requests a <see cref="PathReport"/> on absolute host paths from an agent. Since version 0.5.</summary>
 [MessagePackObject]
 public sealed record PathStreamRequest : StreamRequest
 {
-    /// <summary>Absolute.</summary>
     [Key(0)] public ImmutableArray<string> Paths { get; init; } = [];
 }
 

@@ -3,18 +3,18 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>One copy of a named local volume: its data on one node. Most volumes have one copy. Global services,
-/// replicas that share a volume name, <c>volume reset</c> and failovers create several. Tasks mount a current copy; a
-/// copy that has been replaced is stale.</summary>
+/// <summary>One node's copy of a named local volume. Most volumes have one copy. Global services, replicas that share a
+/// volume name, <c>volume reset</c> and failovers create several. Tasks mount an active copy; a copy that has been
+/// replaced is stale.</summary>
 [MessagePackObject]
 public sealed record Volume : IStoreObject, INamespaced
 {
     [Key(0)] public required string Id { get; init; }
 
-    /// <summary>Every placement updates the row, so that a placement and a removal cannot both be accepted.</summary>
+    /// <summary>Placing a task increments the version, so a placement and a removal cannot both commit.</summary>
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>The expanded source of the mount, with the prefix of <see cref="EngineNames"/>.</summary>
+    /// <summary>The mount's expanded source, with the namespace prefix of <see cref="EngineNames"/>.</summary>
     [Key(2)] public required string Name { get; init; }
 
     [Key(3)] public required NodeId NodeId { get; init; }
@@ -22,7 +22,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>Identifies the node in messages after the node was removed.</summary>
     [Key(4)] public string Hostname { get; init; } = "";
 
-    /// <summary>Name in the engine: <see cref="Name"/>, with a suffix if a stale copy there has that name.</summary>
+    /// <summary>The Docker volume's name: <see cref="Name"/>, with a suffix if a stale copy has that name.</summary>
     [Key(5)] public required string EngineName { get; init; }
 
     /// <summary>The replicas whose data is here, such as <c>db.1</c>. Names, unlike IDs, outlive the service.</summary>
@@ -34,22 +34,22 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>Replaced by a reset or a failover. The data is kept until the volume is removed.</summary>
     [Key(8)] public bool IsStale { get; init; }
 
-    /// <summary>The engine has created it, so an agent must not create it again, empty.</summary>
+    /// <summary>The Docker volume has been created, so an agent must not replace it with an empty one.</summary>
     [Key(9)] public bool IsCreated { get; init; }
 
-    /// <summary>The engine's volume has <see cref="Id"/> as a label. A pre-existing volume cannot get it.</summary>
+    /// <summary>The Docker volume has <see cref="Id"/> as a label. An existing volume cannot be labelled.</summary>
     [Key(10)] public bool IsLabelled { get; init; }
 
     /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
     [Key(11)] public string Removal { get; init; } = "";
 
-    /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
+    /// <summary>Describes the last failover to this copy, or a failed removal. Each new text emits an event.</summary>
     [Key(12)] public string Warning { get; init; } = "";
 
     /// <summary>The lock of an operation such as a move; null if the copy is not locked.</summary>
     [Key(13)] public VolumeLock? Lock { get; init; }
 
-    /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
+    /// <summary>A move or a restore has not finished writing this copy. It is also stale, and never mounted.</summary>
     [Key(14)] public bool IsIncomplete { get; init; }
 
     /// <summary>The <see cref="DataId"/> of the copy that a move or a restore replaced with this one.</summary>
@@ -58,17 +58,17 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
     [Key(16)] public long StoredGeneration { get; init; }
 
-    /// <summary>The row has no data, and records that the volume was removed at <see cref="Generation"/>. It is needed
-    /// because the node may still have copies that are missing from a cluster state restored from a backup.</summary>
+    /// <summary>The record has no data, and states that the volume was removed at <see cref="Generation"/>. It is
+    /// needed because the node may have copies that are missing from a cluster state restored from a backup.</summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
-    /// <summary>Orders the copies of a volume. It is the time when this copy last became current or stale, in Unix
+    /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
     /// milliseconds, raised if needed to exceed the generations of the other copies. A timestamp is used because a
     /// counter would repeat after the cluster is restored from a backup.</summary>
     public long Generation =>
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
-    /// <summary>The data's ID. A move keeps it; it changes when the volume starts over, as after a reset.</summary>
+    /// <summary>Identifies the data. A move keeps this ID, whereas a reset to an empty volume changes it.</summary>
     public string DataId => Origin.Length > 0 ? Origin : Id;
 
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
@@ -80,7 +80,7 @@ public sealed record Volume : IStoreObject, INamespaced
 
     public string DisplayName => EngineNames.DisplayName(Name);
 
-    /// <summary>Tasks may use it.</summary>
+    /// <summary>Tasks may mount this copy.</summary>
     public bool IsActive => !IsStale && Removal.Length == 0;
 
     /// <summary>Every task that mounts the name runs on this node, as with a bound local PersistentVolume.</summary>
@@ -109,7 +109,7 @@ public sealed record VolumeInventory
     /// <summary>The inventory is from a restored cluster backup. The node's next report replaces it.</summary>
     [Key(2)] public bool IsFromBackup { get; init; }
 
-    /// <summary>This host's node IDs before it rejoined or restored a backup. It has those nodes' files.</summary>
+    /// <summary>The node IDs that this host had before it rejoined or restored a backup. It kept their files.</summary>
     [Key(3)] public ImmutableArray<string> FormerNodeIds { get; init; } = [];
 
     public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
@@ -140,7 +140,7 @@ public sealed record EngineVolume
     /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>
     [Key(3)] public uint Fingerprint { get; init; }
 
-    /// <summary>Stored by managers only if it is authentic and was newer than the copy's row.</summary>
+    /// <summary>Managers store it only if its signature is valid and it was newer than the copy's record.</summary>
     [Key(4)] public VolumeIdentity? Identity { get; init; }
 
     /// <summary>The <see cref="Volume.Name"/> of this copy: its engine name without any ID suffix.</summary>

@@ -28,14 +28,14 @@ public static class VolumeDrivers
     public static string? BoundPath(DriverConfig? driver) =>
         driver is not null && IsBind(driver) ? driver.Options.GetValueOrDefault("device") : null;
 
-    /// <summary>Hash of driver and options, which may hold a password; 0 without options.</summary>
+    /// <summary>Hashes the driver and its options, which may contain a password; 0 without options.</summary>
     public static uint Fingerprint(DriverConfig? driver) =>
         driver is null || driver.Options.IsEmpty
             ? 0
             : (uint)StableHash.Of(string.Join(
                 '\0', driver.Options.Select(option => $"{option.Key}={option.Value}").Prepend(NameOf(driver))));
 
-    /// <summary>Engines silently ignore the options of a volume that exists already.</summary>
+    /// <summary>The warning that Docker ignores new driver options for a volume that already exists.</summary>
     public static string OptionsIgnored(string volume, string where) =>
         $"volume {volume} keeps its previous driver options {where}: Docker does not change an existing volume. To "
         + "apply the new options, give the volume a new name";

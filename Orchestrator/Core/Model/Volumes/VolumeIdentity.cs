@@ -2,10 +2,8 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Signed metadata that a node stores beside a volume's data, so that it survives a loss of the managers' state. A copy
-/// is a named volume on one node. Tasks mount the current copy. A stale copy was replaced, for example by a failover.
-/// </summary>
+/// <summary>Signed metadata about a node's copy of a volume. The node stores it beside the data, so that it survives a
+/// loss of the managers' state. A stale copy is one that was replaced, for example by a failover.</summary>
 [MessagePackObject]
 public sealed record VolumeIdentity
 {
@@ -38,7 +36,7 @@ public sealed record VolumeIdentity
     /// <summary>For a stale copy: the copy that replaced it. <see cref="Signature"/> does not cover it.</summary>
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
-    /// <summary>The ID of the restored cluster that issued it; null if never restored. Not signed.</summary>
+    /// <summary>The ID of the cluster restore after which it was issued; null if there was none. Not signed.</summary>
     [Key(10)] public string? Fork { get; init; }
 
     public static VolumeIdentity Of(Volume copy) => new()

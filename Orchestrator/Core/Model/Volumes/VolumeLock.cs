@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Locks a copy (a volume on one node) for a move, backup or restore, and so blocks other changes.</summary>
+/// <summary>Locks a node's copy of a volume for a move, backup or restore, and so blocks other changes.</summary>
 [MessagePackObject]
 public sealed record VolumeLock
 {

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A move of related volumes from one node to another. The row is kept for a day after it ends.</summary>
+/// <summary>A move of related volumes from one node to another. The record is kept for a day after it ends.</summary>
 [MessagePackObject]
 public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 {
@@ -48,7 +48,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(16)] public bool IsCancelRequested { get; init; }
 
-    /// <summary>The drain request that started the move; empty if a user started it, or once both are over.</summary>
+    /// <summary>Identifies the drain that started the move. Empty if a user started it, or once both ended.</summary>
     [Key(17)] public string Drain { get; init; } = "";
 
     /// <summary>The move failed because of its target node, so a drain tries another node.</summary>
@@ -75,7 +75,7 @@ public enum VolumeMovePhase
 
     Copying = 1,
 
-    /// <summary>The copy is nearly current, but the tasks must not be stopped yet.</summary>
+    /// <summary>Nearly all data has been copied, but the tasks must not be stopped yet.</summary>
     Waiting = 2,
 
     Stopping = 3,

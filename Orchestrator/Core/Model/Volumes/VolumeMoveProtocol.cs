@@ -18,7 +18,7 @@ public sealed record VolumeTransferStreamRequest : StreamRequest
     /// <summary>In the same order at both ends.</summary>
     [Key(2)] public ImmutableArray<VolumeReference> Volumes { get; init; } = [];
 
-    /// <summary>The receiver pulls them first, so that no pull adds to the downtime.</summary>
+    /// <summary>The tasks' images. The receiver pulls them in advance, to shorten the downtime.</summary>
     [Key(3)] public ImmutableArray<PrefetchedImage> Images { get; init; } = [];
 }
 
@@ -32,7 +32,7 @@ public sealed record PrefetchedImage
 
     [Key(2)] public bool MayPull { get; init; }
 
-    /// <summary>The service that runs the image; null from version 0.3, which offers no copies from peers.</summary>
+    /// <summary>The service that runs the image. Null from version 0.3, which cannot get images from peers.</summary>
     [Key(3)] public ServiceId? Service { get; init; }
 
     [Key(4)] public string Namespace { get; init; } = "";

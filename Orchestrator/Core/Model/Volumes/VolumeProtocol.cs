@@ -3,8 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Identifies a copy of a volume, which is the named volume on one node. A copy is current while it holds the
-/// live data. It becomes stale when it is replaced, as in a reset or a failover.</summary>
+/// <summary>Identifies a node's copy of a volume. A copy is current while it has the live data. It becomes stale when
+/// it is replaced, as in a reset or a failover.</summary>
 [MessagePackObject]
 public sealed record VolumeReference
 {
@@ -28,11 +28,11 @@ public sealed record VolumeReference
     public bool Matches(EngineVolume? found) =>
         found is not null && (Id.Length == 0 || found.Id == Id) && !IsSuperseded(found);
 
-    /// <summary>The node marked the copy stale later than the managers know, as after a cluster restore.</summary>
+    /// <summary>The node knows that the copy is stale, but the managers do not, as after a cluster restore.</summary>
     public bool IsSuperseded(EngineVolume? found) =>
         found?.Identity is { IsStale: true } identity && identity.Generation > Generation;
 
-    /// <summary>The node marked the copy current later than the managers know, so it must not be deleted.</summary>
+    /// <summary>The node knows that the copy is current, but the managers do not. It must not be deleted.</summary>
     public bool HasBecomeCurrent(EngineVolume? found) =>
         found?.Identity is { IsStale: false } identity && identity.Generation > Generation;
 

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Engines;
 namespace Orchestrator.Manager.Api.Containers;
 
 /// <summary>Ensures that standalone containers mount the Docker volume that has a volume's current data.</summary>
-/// <remarks>A restore, move or reset replaces the Docker volume with a new copy, which may have another name.</remarks>
+/// <remarks>After a restore, move or reset, a node's copy of the volume may have a different Docker name.</remarks>
 internal static class ContainerVolumes
 {
     /// <summary>Lists the requested volume names that were rewritten to a copy's name, separated by commas.</summary>
@@ -15,17 +15,17 @@ internal static class ContainerVolumes
         var resolved = await guard.ResolveAsync(ContainerRequest.VolumesOf(body), ct);
         if (resolved.FirstOrDefault(volume => volume.Refusal.Length > 0) is { } refused)
             throw ApiException.Conflict(refused.Refusal);
-        var copies = resolved.Where(volume => volume.EngineName != volume.Name)
+        var engineNames = resolved.Where(volume => volume.EngineName != volume.Name)
             .ToDictionary(volume => volume.Name, volume => volume.EngineName);
-        if (copies.Count == 0 || body.Field("HostConfig") is not JsonObject host)
+        if (engineNames.Count == 0 || body.Field("HostConfig") is not JsonObject host)
             return;
         host.Set("Binds", host.Texts("Binds").Select(bind => bind.Split(':', 2) is [var source, var rest]
-            ? $"{copies.GetValueOrDefault(source, source)}:{rest}"
+            ? $"{engineNames.GetValueOrDefault(source, source)}:{rest}"
             : bind).ToJson());
         foreach (var mount in host.Field("Mounts").Items().OfType<JsonObject>())
-            if (mount.Text("Type") == "volume" && copies.TryGetValue(mount.Text("Source"), out var copy))
+            if (mount.Text("Type") == "volume" && engineNames.TryGetValue(mount.Text("Source"), out var copy))
                 mount.Set("Source", copy);
-        body.Set("Labels", body.Map("Labels").SetItem(ResolvedLabel, string.Join(',', copies.Keys)).ToJson());
+        body.Set("Labels", body.Map("Labels").SetItem(ResolvedLabel, string.Join(',', engineNames.Keys)).ToJson());
     }
 
     /// <summary>Rejects a container whose volume was replaced, because its mounts cannot be changed.</summary>

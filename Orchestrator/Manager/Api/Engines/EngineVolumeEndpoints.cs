@@ -13,9 +13,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>
-/// Docker's volume API. In a cluster, several nodes may have a Docker volume for one name. Each is called a copy, and
-/// <c>NODE/NAME</c> selects one. The current copy is the one that tasks mount. An unplaced volume exists only in the
-/// cluster state, like a PersistentVolumeClaim that waits for its first consumer.
+/// Docker's volume API. In a cluster, several nodes may have a Docker volume with the same name, and <c>NODE/NAME</c>
+/// selects one node's copy of the volume. The current copy is the one that tasks mount. An unplaced volume exists only
+/// in the cluster state, like a PersistentVolumeClaim that waits for its first consumer.
 /// </summary>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {
@@ -60,7 +60,8 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var target = EngineFilters.TargetOf(http, filters);
         var (found, unreachable) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
-        var owners = OwnersOf(view, found, isFiltered: filters.Keys.Any(key => key != EngineFilters.Node));
+        var isFiltered = filters.Keys.Any(key => key != EngineFilters.Node);
+        var enginesByVolume = EnginesByVolume(view, found, isFiltered);
         // Compose compares these names with its containers' mounts, and recreates a container if they differ.
         var isCompose = EngineFilters.AreFromCompose(filters);
         var placed = new List<JsonNode>();
@@ -84,7 +85,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 
         // An ambiguous name gets the node as a prefix, so that the client can use it in its next request.
         string ListedName(string name, NodeEngine engine) =>
-            owners[name].Any(other => other != engine) || ResolvesToOtherCopy(view, name, engine)
+            enginesByVolume[name].Any(other => other != engine) || ResolvesToOtherCopy(view, name, engine)
                 ? $"{engine.Name}/{name}"
                 : name;
     }
@@ -103,8 +104,8 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             .Where(_ => filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", on => on is "true" or "1"));
     }
 
-    /// <summary>The engines by volume name. A node's last report is added if its list is filtered or missing.</summary>
-    private static ILookup<string, NodeEngine> OwnersOf(
+    /// <summary>The engines by volume name. Adds a node's last report if its list is filtered or missing.</summary>
+    private static ILookup<string, NodeEngine> EnginesByVolume(
         EngineView view, ImmutableArray<(NodeEngine Engine, JsonNode Value)> lists, bool isFiltered)
     {
         var listed = lists.SelectMany(
@@ -124,7 +125,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         results.RequireUnique("volume", text);
         await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)]
             ? WithNode(volume, engine)
-            : ToDockerJson(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
+            : ToDockerJson(FindUnplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
     }
 
     private static async Task CreateAsync(HttpContext http, EngineView view)
@@ -158,7 +159,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         };
         if ((await SearchAsync(http, view, CurrentCopyOf(view, name) ?? name)).Found is [var first, ..])
             return WithNode(first.Value, first.Engine);
-        if (Unplaced(view, name) is { } stored)
+        if (FindUnplaced(view, name) is { } stored)
             return ToDockerJson(stored);
         // A single-node cluster has no placement to decide, so the volume is created at once.
         if (view.Engines is [var only] && CurrentCopies.Of(manager.Store.Current, name).Length == 0)
@@ -168,7 +169,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         }
         await RequireDriverAsync(view, volume.Driver, ct);
         await manager.CommitAsync(state => state.UnplacedVolumes.ContainsKey(name) ? [] : [Change.Create(volume)], ct);
-        return ToDockerJson(Unplaced(view, name) ?? volume);
+        return ToDockerJson(FindUnplaced(view, name) ?? volume);
     }
 
     /// <summary>Queries the engines, because a node's report lacks a plugin that was just installed.</summary>
@@ -202,9 +203,9 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             await engine.ForwardAsync(http, $"/volumes/{name}{http.Request.QueryString.ToUriComponent()}");
             return;
         }
-        if (view.IsCluster && Unplaced(view, text) is not null)
+        if (view.IsCluster && FindUnplaced(view, text) is not null)
             await view.Manager.CommitAsync(
-                _ => Unplaced(view, text) is { } stored ? [Change.Delete(stored)] : [], http.RequestAborted);
+                _ => FindUnplaced(view, text) is { } stored ? [Change.Delete(stored)] : [], http.RequestAborted);
         else if (!http.Flag("force") || !results.Unreachable.IsEmpty)
             throw results.NotFound($"No such volume: {text}");
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
@@ -229,7 +230,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
     private static bool ResolvesToOtherCopy(EngineView view, string text, NodeEngine engine) =>
         CurrentCopyOf(view, text) is { } current && current != $"{engine.Node!.Id}/{text}";
 
-    private static UnplacedVolume? Unplaced(EngineView view, string name) =>
+    private static UnplacedVolume? FindUnplaced(EngineView view, string name) =>
         view.Manager?.Store.Current.UnplacedVolumes.GetValueOrDefault(name);
 
     private static JsonNode WithNode(JsonNode volume, NodeEngine engine)

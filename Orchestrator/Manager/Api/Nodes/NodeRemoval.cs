@@ -34,12 +34,12 @@ internal static class NodeRemoval
         };
     }
 
-    private static string WarningOf(Volume copy, VolumeCopyDto use, Caller caller)
+    private static string WarningOf(Volume copy, VolumeCopyDto usage, Caller caller)
     {
         var text = $"volume {NameOf(copy, caller)} stays on node {copy.Hostname}.";
-        if (use.FailsOver.Count > 0)
-            text += $" {string.Join(", ", use.FailsOver)} will start elsewhere without its data (volume failover).";
-        var waiting = use.UsedBy.Except(use.FailsOver).ToList();
+        if (usage.FailsOver.Count > 0)
+            text += $" {string.Join(", ", usage.FailsOver)} will start elsewhere without its data (volume failover).";
+        var waiting = usage.UsedBy.Except(usage.FailsOver).ToList();
         if (waiting.Count == 0 || copy.Slots.IsEmpty)
             return text;
         var ns = Namespaces.FromStored(copy.Namespace);

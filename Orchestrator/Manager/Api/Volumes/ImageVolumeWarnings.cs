@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Engines;
 namespace Orchestrator.Manager.Api.Volumes;
 
 /// <summary>Warns about an image's unmounted <c>VOLUME</c> paths, for clients that do not wait for tasks.</summary>
-/// <remarks>If no engine or registry describes the image in time, only the tasks report them.</remarks>
+/// <remarks>If the image cannot be inspected in time, the warning appears only later, in the task status.</remarks>
 internal static class ImageVolumeWarnings
 {
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(3);
@@ -24,12 +24,12 @@ internal static class ImageVolumeWarnings
             container => ImageName.IsImmutable(container.Image) || EnginesFor(context, manager, container.Image).Any()))
             return [];
         using var timeout = new CancellationTokenSource(LookupTimeout, context.Time);
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         var changed = ContainersOf(spec).Where(container => previous is null || IsChanged(container, previous));
         var paths = await Task.WhenAll(changed.Select(async container =>
         {
             var auth = PullCredentials.For(manager.State, service, container.Image);
-            var declared = await ReadDeclaredVolumesAsync(context, manager, container.Image, auth, limit.Token);
+            var declared = await ReadDeclaredVolumesAsync(context, manager, container.Image, auth, cancellation.Token);
             return ImageVolumes.Uncovered(container, declared);
         }));
         return paths.SelectMany(each => each).Distinct().Select(path => ImageVolumes.Warning(spec, path));

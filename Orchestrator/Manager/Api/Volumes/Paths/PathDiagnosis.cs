@@ -17,7 +17,7 @@ internal static class PathDiagnosis
             $"service {HostPathPins.KeyOf(pinned.Service.Spec)} runs only on that node",
             $"make the node available again; or {pinned.Location.Advice()}")).Take(MaxFindings);
 
-    /// <summary>For a drain or the removal of the node.</summary>
+    /// <summary>The warnings to show when the node is drained or removed.</summary>
     public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) => (
         from pinned in PinnedTo(state, id => id == node)
         select $"{pinned.Location}, and bind mounts do not move. Service {HostPathPins.KeyOf(pinned.Service.Spec)} "

@@ -19,7 +19,7 @@ namespace Orchestrator.Manager.Api.Volumes.Paths;
 /// </summary>
 internal sealed class PathEndpoints(ApiContext context)
 {
-    // Limits per request: finding the services that share paths compares all pairs.
+    // Each request is limited, because finding the services that share paths compares all pairs.
     private const int MaxServices = 1000;
     private const int MaxMounts = 5000;
 
@@ -53,7 +53,7 @@ internal sealed class PathEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, PathJson.Wire.BoundPathsDto);
     }
 
-    /// <summary>Only a cluster-wide role may drain a node, so the state has all namespaces.</summary>
+    /// <summary>Lists the paths for a drain. That needs a cluster-wide role, so all namespaces are visible.</summary>
     private Task ListForNodeAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
