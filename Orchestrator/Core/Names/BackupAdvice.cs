@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>Warnings for stack commands after which no backup policy refers to a volume's existing snapshots.</summary>
+/// <summary>Warns that a stack command leaves a volume's existing snapshots without a backup policy.</summary>
 public sealed record BackupAdvice(string Volume, string Location, string PasswordSecret)
 {
     public string? AccessKeySecret { get; init; }
@@ -15,7 +15,7 @@ public sealed record BackupAdvice(string Volume, string Location, string Passwor
 
     public string Removed() => $"volume {Volume} will no longer be backed up. {SnapshotHint()}";
 
-    /// <returns>null if the policy still opens the earlier snapshots</returns>
+    /// <returns>the warning; null if the repository and its password secret are unchanged</returns>
     public string? MovedTo(string location, string passwordSecret) =>
         (Location, PasswordSecret) == (location, passwordSecret)
             ? null
@@ -29,9 +29,9 @@ public sealed record BackupAdvice(string Volume, string Location, string Passwor
             ("--access-key-secret", AccessKeySecret), ("--secret-key-secret", SecretKeySecret),
             ("--region", Region), ("--repository-ca", HasCertificates ? "FILE" : null),
         ];
-        var given = flags.Where(flag => flag.Value is { Length: > 0 })
+        var arguments = flags.Where(flag => flag.Value is { Length: > 0 })
             .Select(flag => $"{flag.Flag} {ShellWords.Quote(flag.Value!)}");
         return "Its existing snapshots are kept, so keep their password. While the secrets exist, list them with "
-            + $"swarmnet volume snapshots {string.Join(' ', given)} {ShellWords.Quote(Volume)}";
+            + $"swarmnet volume snapshots {string.Join(' ', arguments)} {ShellWords.Quote(Volume)}";
     }
 }

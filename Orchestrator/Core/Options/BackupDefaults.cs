@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Options;
 
-/// <summary>Managers apply these, and clients need them to compare a file with a stored policy.</summary>
+/// <summary>Managers apply these defaults. Clients need them to compare a stack file with a stored policy.</summary>
 public static class BackupDefaults
 {
     public static readonly TimeSpan MaxDowntime = TimeSpan.FromMinutes(30);

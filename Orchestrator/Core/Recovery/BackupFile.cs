@@ -20,7 +20,6 @@ public static class BackupFile
     }
 
     /// <summary>Returns the content, of at most <paramref name="limit"/> bytes, after verifying the file.</summary>
-    /// <exception cref="BackupException">the backup is unusable</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
         Stream source, string passphrase, int limit, CancellationToken ct)
     {

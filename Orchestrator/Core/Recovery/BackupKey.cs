@@ -62,7 +62,6 @@ public sealed class BackupKey : IDisposable
     }
 
     /// <param name="header">the first <see cref="HeaderSize"/> bytes of the file, or fewer if it is shorter</param>
-    /// <exception cref="BackupException">not a backup, a newer format, or a wrong passphrase</exception>
     public static BackupKey Open(byte[] header, string passphrase)
     {
         if (!header.AsSpan().StartsWith(Magic))

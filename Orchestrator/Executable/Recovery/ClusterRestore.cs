@@ -21,7 +21,6 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
     /// <summary>A new node identity. Those of the lost managers are not reused.</summary>
     public NodeIdentity Identity => identity;
 
-    /// <inheritdoc cref="Cluster.UnlockKey"/>
     public string UnlockKey => state.Cluster!.UnlockKey;
 
     /// <summary>Reads and validates the whole backup without writing anything.</summary>
@@ -40,7 +39,7 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
             if (state.Format < Transaction.CurrentFormat)
             {
-                // The first transaction has the current format, so the leader would not migrate the state.
+                // Migrate now: the first transaction sets the current format, so the leader would skip the migration.
                 var migration = FormatMigration.To(
                     Transaction.CurrentFormat, state, new NetworkId(context.Ids.Next()), context.Now);
                 state = StateStore.After(state, migration, out var refusal)
@@ -64,6 +63,7 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
         }
     }
 
+    /// <summary>Creates the log of a new single-member Raft group, starting from the restored state.</summary>
     /// <param name="advertise">the advertised address; port 0 if the port is not known yet</param>
     /// <exception cref="Raft.Log.LogException">the disk fails, or the directory is not empty</exception>
     public void CreateLog(string directory, IPEndPoint advertise, HostContext context)
@@ -78,10 +78,10 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
         NewGroup.FromState(options, raft, image.Index, RecordSerializer.Serialize(image.State));
     }
 
-    /// <summary>The first log entry after the restored state.</summary>
+    /// <summary>The first log entry after the restore. It adds this manager and demotes the former ones.</summary>
     public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context)
     {
-        var first = SoleManager.Of(state, new Node
+        var transaction = SoleManager.Of(state, new Node
         {
             Id = Identity.NodeId,
             Meta = ObjectMeta.New(context.Now),
@@ -90,8 +90,8 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
             Status = new NodeStatus { Since = context.Now },
             ManagerAddress = managerAddress,
         });
-        var backups = BackupScheduler.AfterClusterRestore(state, context.Now, context.Ids.Next());
-        return first with { Changes = [.. first.Changes, .. backups] };
+        var backupChanges = BackupScheduler.AfterClusterRestore(state, context.Now, context.Ids.Next());
+        return transaction with { Changes = [.. transaction.Changes, .. backupChanges] };
     }
 
     public RestoredCluster Outcome() => new(

@@ -8,15 +8,15 @@ internal static class BackupProblems
 {
     public const string Check = "backups";
 
-    /// <summary>How long a failed restore that has changed nothing remains a problem.</summary>
+    /// <summary>How long a failed restore is reported if it left the volume's data unchanged.</summary>
     private static readonly TimeSpan RestoreReportPeriod = TimeSpan.FromDays(1);
 
     public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now)
     {
         var catalog = new BackupCatalog(state);
-        var others = catalog.Runs.Select(runs => OfRestore([.. runs], now))
-            .Concat(RepositoryChecks.All(state).Select(OfRepository));
-        return OfPolicies(catalog, now).Concat(others.OfType<Problem>());
+        var restoreProblems = catalog.Runs.Select(runs => OfRestore([.. runs], now)).OfType<Problem>();
+        var repositoryProblems = RepositoryChecks.All(state).Select(OfRepository).OfType<Problem>();
+        return OfPolicies(catalog, now).Concat(restoreProblems).Concat(repositoryProblems);
     }
 
     /// <param name="runs">the backups and restores of one volume, oldest first</param>

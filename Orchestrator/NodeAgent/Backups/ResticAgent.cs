@@ -3,11 +3,11 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Backups;
 
-/// <summary>Serves restic streams, one at a time for each run.</summary>
+/// <summary>Serves restic requests. A new request for the same backup or restore cancels the previous one.</summary>
 /// <param name="volumes">null if the runtime has no volumes</param>
 internal sealed class ResticAgent(IVolumeRuntime? volumes, string dataDirectory, TimeProvider time)
 {
-    private readonly Dictionary<string, ResticSession> _runs = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ResticSession> _sessionsByRun = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
 
     /// <summary>Replaces the daemon's <c>PATH</c> in the search for restic.</summary>
@@ -22,9 +22,9 @@ internal sealed class ResticAgent(IVolumeRuntime? volumes, string dataDirectory,
             if (request.RunId.Length > 0)
             {
                 // The stream of a former leader may still be open.
-                _runs.Remove(request.RunId, out previous);
+                _sessionsByRun.Remove(request.RunId, out previous);
                 previous?.Cancel();
-                _runs[request.RunId] = session;
+                _sessionsByRun[request.RunId] = session;
             }
         try
         {
@@ -33,8 +33,8 @@ internal sealed class ResticAgent(IVolumeRuntime? volumes, string dataDirectory,
         finally
         {
             lock (_gate)
-                if (_runs.GetValueOrDefault(request.RunId) == session)
-                    _runs.Remove(request.RunId);
+                if (_sessionsByRun.GetValueOrDefault(request.RunId) == session)
+                    _sessionsByRun.Remove(request.RunId);
         }
     }
 }

@@ -10,7 +10,7 @@ internal sealed class ResticSession(
     ResticStreamRequest request, NodeStream stream, IVolumeRuntime? volumes, TimeProvider time) : IDisposable
 {
     private readonly CancellationTokenSource _cancellation = new();
-    private readonly SemaphoreSlim _sending = new(1);
+    private readonly SemaphoreSlim _writeLock = new(1);
     private readonly Channel<ResticInput> _input = Channel.CreateBounded<ResticInput>(4);
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ResticMeter _progress = new();
@@ -29,7 +29,7 @@ internal sealed class ResticSession(
         try
         {
             await previousSession;
-            var result = await ResultAsync(home, searchPath, lifetime.Token);
+            var result = await TryExecuteAsync(home, searchPath, lifetime.Token);
             await reportsStop.CancelAsync();
             await reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _input.Writer.TryComplete();
@@ -48,10 +48,10 @@ internal sealed class ResticSession(
     public void Dispose()
     {
         _cancellation.Dispose();
-        _sending.Dispose();
+        _writeLock.Dispose();
     }
 
-    private async Task<ResticResult> ResultAsync(string home, string? searchPath, CancellationToken ct)
+    private async Task<ResticResult> TryExecuteAsync(string home, string? searchPath, CancellationToken ct)
     {
         try
         {
@@ -83,7 +83,7 @@ internal sealed class ResticSession(
         }
     }
 
-    /// <summary>A virtual-hosted S3 address makes restic misreport a wrong password or a missing key.</summary>
+    /// <summary>A virtual-hosted S3 URL makes restic falsely report a wrong password or a missing key.</summary>
     private string AddressHint()
     {
         var opensRepository = request.Operation is ResticOperation.Prepare or ResticOperation.List;
@@ -91,10 +91,11 @@ internal sealed class ResticSession(
             return "";
         if (!Uri.TryCreate(request.Access.Location[3..], UriKind.Absolute, out var url))
             return "";
-        return url.HostNameType == UriHostNameType.Dns && url.Host.Split('.') is [not "s3", _, _, ..] labels
-            ? $". If {labels[0]} in the host name is the bucket, use the path-style address "
-                + $"s3:{url.Scheme}://{url.Authority[(labels[0].Length + 1)..]}/{labels[0]}{url.AbsolutePath}"
-            : "";
+        var labels = url.Host.Split('.');
+        if (url.HostNameType != UriHostNameType.Dns || labels.Length < 3 || labels[0] == "s3")
+            return "";
+        return $". If {labels[0]} in the host name is the bucket, use the path-style address "
+            + $"s3:{url.Scheme}://{url.Authority[(labels[0].Length + 1)..]}/{labels[0]}{url.AbsolutePath}";
     }
 
     private async Task<ResticResult> ExecuteAsync(
@@ -105,7 +106,7 @@ internal sealed class ResticSession(
             ResticOperation.List => await repository.ListAsync(creates: false, ct),
             ResticOperation.Prepare => await repository.PrepareAsync(ct),
             ResticOperation.Precopy or ResticOperation.BackUpLive or ResticOperation.BackUpStopped =>
-                await repository.BackUpAsync(await LocateAsync(ct), ct),
+                await repository.BackUpAsync(await LocateCheckedVolumeAsync(ct), ct),
             ResticOperation.BackUpStream => await repository.BackUpAsync(WriteInputAsync, ct),
             ResticOperation.Prune => await repository.PruneAsync(ct),
             ResticOperation.RestoreFiles =>
@@ -129,7 +130,7 @@ internal sealed class ResticSession(
         return new ResticResult();
     }
 
-    private async Task<string> LocateAsync(CancellationToken ct)
+    private async Task<string> LocateCheckedVolumeAsync(CancellationToken ct)
     {
         if (request.Operation == ResticOperation.BackUpStopped
             && await Volumes.FindVolumeUserAsync(request.Volume!, ct) is { } user)
@@ -226,7 +227,7 @@ internal sealed class ResticSession(
 
     private async Task SendAsync(ResticReport report, CancellationToken ct)
     {
-        using var permit = await _sending.AcquireAsync(ct);
+        using var permit = await _writeLock.AcquireAsync(ct);
         await FrameStream.WriteFrameAsync(stream, report, ct);
     }
 }

@@ -8,7 +8,7 @@ internal static class VolumeCopier
 {
     private static readonly TimeSpan DiskInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="target">empty, unless an earlier attempt has completed</param>
+    /// <param name="target">if this directory is not empty, an earlier attempt has completed the copy</param>
     /// <exception cref="ResticException">the copy failed, and the target is unchanged</exception>
     public static async Task CopyAsync(string source, string target, string setPriv, TimeProvider time,
         CancellationToken ct)

@@ -11,31 +11,30 @@ internal sealed class BackupReads(Func<ImmutableArray<TaskRecord>> tasks)
 {
     private readonly ConcurrentDictionary<Read, bool> _reads = new();
 
-    /// <param name="volume">the volume's name in the engine</param>
-    /// <param name="read">must not complete while it can still save a snapshot</param>
-    /// <exception cref="IOException">a task has resumed already</exception>
+    /// <param name="volume">the volume's name in the container engine</param>
+    /// <param name="read">reads the volume; must not complete while restic can still create a snapshot</param>
     public async Task RunAsync(string volume, Func<CancellationToken, Task> read, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var entry = new Read(volume);
-        _reads[entry] = true;
+        var registration = new Read(volume);
+        _reads[registration] = true;
         try
         {
             if (tasks().Any(task => InPlaceStepper.HasResumed(task, volume)))
                 throw new IOException($"a task that uses volume {volume} has started again");
             var reading = read(lifetime.Token);
-            if (await Task.WhenAny(reading, entry.Cancelled.Task) != reading)
+            if (await Task.WhenAny(reading, registration.Cancelled.Task) != reading)
                 await lifetime.CancelAsync();
             await reading;
         }
         finally
         {
-            _reads.TryRemove(entry, out _);
-            entry.Ended.SetResult();
+            _reads.TryRemove(registration, out _);
+            registration.Ended.SetResult();
         }
     }
 
-    /// <summary>Cancels the reads of the task's volumes, and waits for their end.</summary>
+    /// <summary>Cancels the backups that are reading the task's volumes, and waits until they have stopped.</summary>
     public async Task CancelAsync(Assignment task, CancellationToken ct)
     {
         var reads = _reads.Keys.Where(read => InPlaceStepper.VolumesOf(task).Contains(read.Volume)).ToArray();

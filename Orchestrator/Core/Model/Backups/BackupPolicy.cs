@@ -10,7 +10,7 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 {
     public const string SlotTemplate = SlotTemplates.Slot;
 
-    /// <summary>The name without its namespace, or empty for the cluster state. A name that contains
+    /// <summary>The volume's name without its namespace, or empty for the cluster state. A name that contains
     /// <see cref="SlotTemplate"/>, at most once, is a template that matches each replica's volume.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
@@ -26,13 +26,13 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 
     [Key(5)] public string TimeZone { get; init; } = "";
 
-    /// <summary>When the schedule was set. No backup was due before.</summary>
+    /// <summary>When the schedule was set. Scheduled times before this one are ignored.</summary>
     [Key(6)] public DateTimeOffset ScheduleSetAt { get; init; }
 
-    /// <summary>Runs were queued for all scheduled times up to this one.</summary>
+    /// <summary>Backups have been queued for all scheduled times up to this one.</summary>
     [Key(7)] public DateTimeOffset ScheduledUntil { get; init; }
 
-    /// <summary>The volumes whose backup is overdue, without namespace prefixes. New entries become events.</summary>
+    /// <summary>The volumes whose backup is overdue, without namespace prefixes. Adding one emits an event.</summary>
     [Key(8)] public ImmutableArray<string> Overdue { get; init; } = [];
 
     /// <summary>Encrypts the cluster state. Not a cluster secret, which a namespace's users could mount.</summary>
@@ -44,7 +44,7 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     /// <summary>The policy existed before the stack declared it, so a rollback does not remove it.</summary>
     [Key(11)] public bool IsAdopted { get; init; }
 
-    /// <summary>A repository's last check is stored here if its newest backup then belonged to this policy.</summary>
+    /// <summary>The last <c>restic check</c> of each repository whose newest backup then used this policy.</summary>
     [Key(12)] public ImmutableArray<RepositoryCheck> Checks { get; init; } = [];
 
     public bool IsCluster => Volume.Length == 0;
@@ -65,11 +65,11 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     public override string ToString() => $"backup policy {Key}";
 }
 
-/// <summary>The part of a policy that a run copies, so that a change of the policy does not affect the run.</summary>
+/// <summary>The policy settings that each backup copies, so that a later policy change does not affect it.</summary>
 [MessagePackObject]
 public sealed record BackupSettings
 {
-    /// <summary>In <see cref="CommandAccess"/>: the policy's author may exec into every task.</summary>
+    /// <summary>The wildcard in <see cref="CommandAccess"/>: the policy's author may exec into every task.</summary>
     public const string AnyAccess = "*";
 
     public static readonly TimeSpan DefaultDowntime = BackupDefaults.MaxDowntime;
@@ -78,7 +78,7 @@ public sealed record BackupSettings
 
     [Key(1)] public BackupConsistency Consistency { get; init; }
 
-    /// <summary>Writes the dump to standard output. In a restore, it reads the dump from standard input.</summary>
+    /// <summary>In a backup, this command writes a database dump to stdout. In a restore, it reads stdin.</summary>
     [Key(2)] public ImmutableArray<string> Command { get; init; } = [];
 
     /// <summary>The command runs only in tasks whose host permissions and service account are listed here.</summary>
@@ -88,7 +88,7 @@ public sealed record BackupSettings
 
     [Key(5)] public TimeSpan MaxDowntime { get; init; }
 
-    /// <summary>Only one of a database's replicas is dumped. Runs and snapshots have the template's name.</summary>
+    /// <summary>Dumps only one of a database's replicas. Backups are recorded under the volume name template.</summary>
     [Key(6)] public bool DumpsOneReplica { get; init; }
 
     /// <summary>The default command of a restore. It reads the dump from standard input.</summary>
@@ -98,7 +98,7 @@ public sealed record BackupSettings
 [MessagePackObject]
 public sealed record BackupRepository
 {
-    /// <summary>An absolute folder, or <c>s3:</c> and a URL.</summary>
+    /// <summary>An absolute directory path, or <c>s3:</c> followed by a URL.</summary>
     [Key(0)] public required string Location { get; init; }
 
     [Key(1)] public required string PasswordSecret { get; init; }
@@ -137,7 +137,7 @@ public sealed record BackupRetention
     public bool KeepsAll => Last == 0 && !HasPeriods;
 }
 
-/// <summary>A backup stops the tasks, runs a dump command in one, or copies the files while they run.</summary>
+/// <summary>How a backup reads the data: with the tasks stopped, from a dump command, or while the tasks run.</summary>
 public enum BackupConsistency
 {
     Stop = 0,

@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// One operation of restic on a node. The manager sends <see cref="ResticInput"/> frames, and the agent sends
-/// <see cref="ResticReport"/> frames, of which the last has the result. The operation ends with its stream.
+/// Requests one restic operation on a node. The manager then sends <see cref="ResticInput"/> frames. The agent sends
+/// <see cref="ResticReport"/> frames, and the last one has the result. Closing the stream cancels the operation.
 /// </summary>
 [MessagePackObject]
 public sealed record ResticStreamRequest : StreamRequest
@@ -20,23 +20,23 @@ public sealed record ResticStreamRequest : StreamRequest
 
     [Key(0)] public ResticOperation Operation { get; init; }
 
-    /// <summary>The ID of the backup or restore, whose earlier operation is stopped first; empty for none.</summary>
+    /// <summary>The backup's or restore's ID, or empty. The agent first stops any operation with the same ID.</summary>
     [Key(1)] public string RunId { get; init; } = "";
 
     [Key(2)] public ResticAccess Access { get; init; } = new();
 
-    /// <summary>restic's host name of the snapshots, which identifies the volume.</summary>
+    /// <summary>The value of restic's <c>--host</c>, which identifies the volume that a snapshot belongs to.</summary>
     [Key(3)] public string Host { get; init; } = "";
 
-    /// <summary>The tags of a new snapshot, or those that a snapshot must have for the retention to apply.</summary>
+    /// <summary>The tags of a new snapshot. In a prune, retention applies only to snapshots with these tags.</summary>
     [Key(4)] public ImmutableArray<string> Tags { get; init; } = [];
 
     [Key(5)] public VolumeReference? Volume { get; init; }
 
-    /// <summary>The snapshot to restore, the parent of a new one, or the prefix of those to list.</summary>
+    /// <summary>The ID of the snapshot to restore, a backup's parent snapshot, or an ID prefix to list.</summary>
     [Key(6)] public string Snapshot { get; init; } = "";
 
-    /// <summary>The file that a stream is stored as.</summary>
+    /// <summary>The file name of streamed data, such as a database dump, inside the snapshot.</summary>
     [Key(7)] public string FileName { get; init; } = "";
 
     /// <summary>Files modified since this time (node clock) are reread, even if they look unchanged.</summary>
@@ -48,7 +48,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>restic is stopped when it makes no progress for this long.</summary>
     [Key(10)] public TimeSpan StallLimit { get; init; }
 
-    /// <summary>Ids of the snapshots to prune. Needs <see cref="AgentAbilities.DataSafety"/>.</summary>
+    /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentAbilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
     /// <summary>If all the volume's files were created after this time, its data counts as wiped, and the backup fails
@@ -65,7 +65,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
     [Key(15)] public string Subset { get; init; } = "";
 
-    /// <summary>Below this total size, <see cref="HadDataAt"/> applies even to a volume with a single file.</summary>
+    /// <summary>Below this total size, the check of <see cref="HadDataAt"/> applies even to a single file.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
 }
 
@@ -76,13 +76,13 @@ public enum ResticOperation
 
     List = 1,
 
-    /// <summary>As <see cref="List"/>, but creates a missing repository.</summary>
+    /// <summary>Lists the snapshots, or initializes the repository if it does not exist.</summary>
     Prepare = 2,
 
-    /// <summary>Uploads files that are in use, as the parent of a later snapshot. It is never restored.</summary>
+    /// <summary>A first pass while the tasks run. Its snapshot is a parent for the next, and never restored.</summary>
     Precopy = 3,
 
-    /// <summary>Tolerates files that are deleted meanwhile.</summary>
+    /// <summary>Backs up files while the tasks run, and tolerates files that are deleted during the backup.</summary>
     BackUpLive = 4,
 
     BackUpStopped = 5,
@@ -91,14 +91,14 @@ public enum ResticOperation
     RestoreFiles = 8,
     RestoreStream = 9,
 
-    /// <summary>Fills a new volume with the files of a stopped one on the same node.</summary>
+    /// <summary>Fills a new volume with the files of another one on the same node, whose tasks are stopped.</summary>
     CopyVolume = 10,
 
     /// <summary>Checks the repository's structure, and reads a part of its data.</summary>
     Verify = 11,
 }
 
-/// <summary>A repository with the values of its secrets.</summary>
+/// <summary>The location of a repository, and the credentials to open it.</summary>
 [MessagePackObject]
 public sealed record ResticAccess
 {
@@ -114,7 +114,7 @@ public sealed record ResticAccess
 
     [Key(5)] public string CaCertificates { get; init; } = "";
 
-    /// <summary>Each namespace has its own cache.</summary>
+    /// <summary>Selects restic's cache directory, of which each namespace has its own.</summary>
     [Key(6)] public string Namespace { get; init; } = "";
 
     /// <summary>Omits the credentials.</summary>
@@ -150,7 +150,7 @@ public sealed record ResticResult
     /// <summary>Empty on success.</summary>
     [Key(0)] public string Error { get; init; } = "";
 
-    /// <summary>The error is a lock in the repository, so a retry may succeed.</summary>
+    /// <summary>The operation failed because the repository is locked, so a retry may succeed.</summary>
     [Key(1)] public bool IsLocked { get; init; }
 
     [Key(2)] public string Warning { get; init; } = "";
@@ -160,7 +160,7 @@ public sealed record ResticResult
 
     [Key(4)] public long Bytes { get; init; }
 
-    /// <summary>Oldest first. After a prune, the deleted snapshots.</summary>
+    /// <summary>The listed snapshots, oldest first. After a prune, the deleted snapshots.</summary>
     [Key(5)] public ImmutableArray<ResticSnapshot> Snapshots { get; init; } = [];
 
     /// <summary>After a precopy, the value for <see cref="ResticStreamRequest.RereadSince"/>.</summary>
@@ -171,7 +171,7 @@ public sealed record ResticResult
     /// <summary>The repository is a folder on a network file system, so it outlives the node.</summary>
     [Key(8)] public bool IsOnNetworkStorage { get; init; }
 
-    /// <summary>The error is that the data appears to have been wiped. No snapshot was saved.</summary>
+    /// <summary>The backup failed because the data appears to have been wiped. No snapshot was created.</summary>
     [Key(9)] public bool IsEmptied { get; init; }
 
     /// <summary>Informational text for the user, such as a dump command's standard error.</summary>
@@ -181,7 +181,7 @@ public sealed record ResticResult
 [MessagePackObject]
 public sealed record ResticSnapshot
 {
-    /// <summary>A listing omits further tags. The limit fits the names of all volumes backed up together.</summary>
+    /// <summary>A listing omits any further tags. This is enough to name each volume of a consistency group.</summary>
     public const int MaxTags = 128;
 
     /// <summary>The tag of every snapshot that swarmnet creates.</summary>

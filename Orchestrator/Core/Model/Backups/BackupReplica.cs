@@ -2,9 +2,9 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The replica that runs a backup's dump or restore command, in a database with one volume per replica. A
-/// lineage identifies the data itself, like a PostgreSQL system identifier: it survives moves and restores, and changes
-/// when a volume is reset.</summary>
+/// <summary>The replica that runs the dump or restore command, in a database with one volume per replica.</summary>
+/// <remarks>A data ID is like a PostgreSQL system identifier: it survives moves and restores, and changes when a volume
+/// is reset.</remarks>
 [MessagePackObject]
 public sealed record BackupReplica
 {
@@ -12,11 +12,11 @@ public sealed record BackupReplica
     /// user chose, or empty.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
-    /// <summary>For a backup: the database's lineage, which is the same whichever replica is dumped.</summary>
+    /// <summary>For a backup: the data ID of the whole database, which is the same for every replica.</summary>
     [Key(1)] public string DataId { get; init; } = "";
 
-    /// <summary>The lineages of the replicas' volumes. If a later backup finds none of them in a running replica, the
-    /// database gets a new lineage.</summary>
+    /// <summary>The data IDs of the replicas' volumes. If a later backup finds none of them in a running replica, the
+    /// database gets a new data ID.</summary>
     [Key(2)] public ImmutableArray<string> Copies { get; init; } = [];
 
     /// <summary>The volume names of the replicas in which this backup has failed.</summary>

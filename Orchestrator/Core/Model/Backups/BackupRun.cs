@@ -3,7 +3,7 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>One backup or restore with restic: of a volume's files, a database dump, or the cluster state.</summary>
-/// <remarks>Each phase runs at most one step, which is a series of restic calls. A new leader repeats it.</remarks>
+/// <remarks>The run is a state machine. After a leader change, the current phase's restic calls are repeated.</remarks>
 [MessagePackObject]
 public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 {
@@ -14,7 +14,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="BackupPolicy.Namespace"/>
     [Key(2)] public string Namespace { get; init; } = "";
 
-    /// <summary>The name without a namespace prefix; empty for the cluster state.</summary>
+    /// <summary>The volume's name without a namespace prefix; empty for the cluster state.</summary>
     [Key(3)] public string Volume { get; init; } = "";
 
     [Key(4)] public required BackupSettings Settings { get; init; }
@@ -26,7 +26,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(7)] public DateTimeOffset PhaseStartedAt { get; init; }
 
-    /// <summary>The number of times that the current phase's step was started.</summary>
+    /// <summary>The number of attempts to execute the current phase.</summary>
     [Key(8)] public int Attempts { get; init; }
 
     /// <summary>The node that runs restic. Null if the leader does, and for a backup that is still queued.</summary>
@@ -45,35 +45,34 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>When the stop of the volume's tasks was requested.</summary>
     [Key(13)] public DateTimeOffset? StoppedAt { get; init; }
 
-    /// <summary>From <see cref="StoppedAt"/> until the tasks could start again.</summary>
+    /// <summary>The time from <see cref="StoppedAt"/> until the tasks were allowed to start again.</summary>
     [Key(14)] public TimeSpan Downtime { get; init; }
 
     [Key(15)] public long BytesDone { get; init; }
 
     [Key(16)] public long BytesTotal { get; init; }
 
-    /// <summary>Why the step is waiting for a retry, such as an unreachable node; otherwise empty.</summary>
+    /// <summary>Why the run is waiting for a retry, such as an unreachable node; otherwise empty.</summary>
     [Key(17)] public string Waiting { get; init; } = "";
 
-    /// <summary>Setting this aborts an unfinished run. Its volumes stay locked until the current step ends.</summary>
+    /// <summary>Setting this aborts an unfinished run. Its volumes stay locked until its restic calls end.</summary>
     [Key(18)] public string Error { get; init; } = "";
 
     [Key(19)] public string Warning { get; init; } = "";
 
-    /// <summary>A lineage ID identifies a volume's data, and changes when the volume is wiped. In a backup, only the
-    /// snapshots with this ID count as the volume's data. In a restore, the volume gets this ID unless it is empty.
-    /// </summary>
+    /// <summary>Identifies a volume's data, and changes when the volume is wiped. In a backup, only snapshots with this
+    /// ID count as the volume's data. In a restore, the volume gets this ID unless it is empty.</summary>
     [Key(20)] public string DataId { get; init; } = "";
 
     [Key(21)] public bool IsManual { get; init; }
 
-    /// <summary>The first run's ID, if several volumes are saved or restored together; otherwise empty.</summary>
+    /// <summary>The first run's ID, if the volume is part of a consistency group; otherwise empty.</summary>
     [Key(22)] public string Group { get; init; } = "";
 
     /// <summary>Set by <c>--accept</c>: the volume's current data supersedes that of its earlier snapshots.</summary>
     [Key(23)] public bool AcceptsData { get; init; }
 
-    /// <summary>The restore skips the other volumes that were saved together with this one.</summary>
+    /// <summary>The restore skips the other volumes of the consistency group.</summary>
     [Key(24)] public bool IsAlone { get; init; }
 
     /// <summary>Other volumes of the same tasks that the user may not restore, without namespace prefixes.</summary>
@@ -88,7 +87,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The dump is loaded into a new Docker volume instead of the one that the running task uses.</summary>
     [Key(28)] public bool LoadsNewCopy { get; init; }
 
-    /// <summary>The new Docker volume starts with the current one's files, so data outside the dump stays.</summary>
+    /// <summary>The new Docker volume starts with the current one's files, to keep data that the dump lacks.</summary>
     [Key(29)] public bool CopiesFiles { get; init; }
 
     /// <summary>No service mounts the volume, so a temporary service loads the dump.</summary>
@@ -106,7 +105,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The <see cref="Error"/> is a cancellation by a user.</summary>
     [Key(34)] public bool IsCancelled { get; init; }
 
-    /// <summary>This run prepares and prunes the repository for its whole group.</summary>
+    /// <summary>Only the first run of a consistency group prepares and prunes the repository.</summary>
     public bool IsFirst => Group.Length == 0 || Group == Id;
 
     public string Key => Id;
@@ -123,7 +122,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
-    /// <summary>Identifies the data that is saved or restored: one volume, or the cluster state.</summary>
+    /// <summary>Identifies the data that is backed up or restored: one volume, or the cluster state.</summary>
     public string Subject => BackupPolicy.KeyOf(Namespace, Volume);
 
     public BackupRun WithWarning(string warning) =>
@@ -145,7 +144,7 @@ public enum BackupPhase
     Pruning = 5,
     Restoring = 6,
 
-    /// <summary>A command in the task reads the dump.</summary>
+    /// <summary>The restore command loads the database dump inside the task.</summary>
     Importing = 7,
 
     Succeeded = 8,

@@ -13,7 +13,7 @@ internal static class BackupCoverage
     public static IEnumerable<Finding> Of(StateSnapshot state)
     {
         var catalog = new BackupCatalog(state);
-        List<Volume> withoutPolicy = [], unsaved = [], local = [];
+        List<Volume> withoutPolicy = [], neverBackedUp = [], onSameHost = [];
         var volumes = state.Volumes.Values.Where(volume => volume is { IsActive: true, IsCreated: true });
         foreach (var volume in volumes.DistinctBy(volume => volume.Name))
         {
@@ -22,20 +22,20 @@ internal static class BackupCoverage
             if (catalog.PolicyOf(volume.Namespace, volume.DisplayName) is null)
                 withoutPolicy.Add(volume);
             else if (last is null)
-                unsaved.Add(volume);
+                neverBackedUp.Add(volume);
             else if (last.Settings.Repository.IsFolder && !last.IsOnNetworkStorage && last.NodeId == volume.NodeId)
-                local.Add(volume);
+                onSameHost.Add(volume);
         }
-        const string Loss = "the data is lost with its node or disk";
-        const string Policy = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
+        const string DataLoss = "the data is lost with its node or disk";
+        const string S3Flags = "--repository s3:https://HOST/BUCKET --password-secret NAME --access-key-secret NAME "
             + "--secret-key-secret NAME";
         if (withoutPolicy.Count > 0)
-            yield return Warn(catalog, withoutPolicy, "no backup", Loss, $"{Policy} --schedule @daily ");
-        if (unsaved.Count > 0)
-            yield return Warn(catalog, unsaved, "a policy, but no backup yet", Loss, "");
-        if (local.Count > 0)
-            yield return Warn(catalog, local, "a backup only in a folder on the same host",
-                "the backup is lost with the host, unless the folder is shared or copied", $"{Policy} ");
+            yield return Warn(catalog, withoutPolicy, "no backup", DataLoss, $"{S3Flags} --schedule @daily ");
+        if (neverBackedUp.Count > 0)
+            yield return Warn(catalog, neverBackedUp, "a policy, but no backup yet", DataLoss, "");
+        if (onSameHost.Count > 0)
+            yield return Warn(catalog, onSameHost, "a backup only in a folder on the same host",
+                "the backup is lost with the host, unless the folder is shared or copied", $"{S3Flags} ");
     }
 
     /// <summary>Warns about sibling volumes, which the same tasks write to, if they have no backup policy.</summary>
@@ -48,17 +48,17 @@ internal static class BackupCoverage
                     + $"To save it too: swarmnet volume backup --like {volume} {BackupCatalog.Arguments(ns, other)}";
     }
 
-    /// <summary>For a policy that was just set.</summary>
+    /// <summary>Warns if sibling volumes have no policy, or one that does not match the policy just set.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupPolicy policy)
     {
         if (policy.IsCluster)
             return [];
         var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, policy.Namespace));
         var volumes = catalog.VolumesOf(policy).DefaultIfEmpty(policy.Volume).Take(MaxNames).ToArray();
-        var others = volumes.SelectMany(siblings.Of).Select(other => catalog.PolicyOf(policy.Namespace, other))
+        var siblingPolicies = volumes.SelectMany(siblings.Of).Select(other => catalog.PolicyOf(policy.Namespace, other))
             .OfType<BackupPolicy>().DistinctBy(other => other.Key);
         return WarningsOf(state, policy.Namespace, volumes)
-            .Concat(others.Select(other => MismatchOf(policy, other)).OfType<string>());
+            .Concat(siblingPolicies.Select(other => MismatchOf(policy, other)).OfType<string>());
     }
 
     private static string? MismatchOf(BackupPolicy policy, BackupPolicy other)

@@ -17,14 +17,14 @@ internal static class BackupDiagnosis
         ManagerContext manager, StateSnapshot state, CancellationToken ct)
     {
         var catalog = new BackupCatalog(state);
-        var missing = await MissingProgramsAsync(manager, state, catalog.Policies, ct);
+        var nodeErrors = await CheckResticOnNodesAsync(manager, state, catalog.Policies, ct);
         var unused = catalog.Policies.Where(policy => !catalog.VolumesOf(policy).Any()).Select(policy => new Finding(
             Severity.Warn, BackupProblems.Check,
             $"the backup policy of {BackupCatalog.Describe(policy.Namespace, policy.Volume)} covers no volume",
             "nothing is backed up",
             $"check the name with swarmnet volume ls{Namespaces.Flag(policy.Namespace)}, or remove the policy: "
             + $"swarmnet volume backup --rm {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}"));
-        return missing.Select(text => new Finding(Severity.Error, BackupProblems.Check, text,
+        return nodeErrors.Select(text => new Finding(Severity.Error, BackupProblems.Check, text,
                 "backups and restores on this node fail", "install it on that node"))
             .Concat(unused).Take(MaxFindings).Concat(BackupCoverage.Of(state));
     }
@@ -32,7 +32,7 @@ internal static class BackupDiagnosis
     public static async Task<IEnumerable<string>> WarningsAsync(
         ManagerContext manager, StateSnapshot state, BackupPolicy policy, CancellationToken ct)
     {
-        List<string> warnings = [.. await MissingProgramsAsync(manager, state, [policy], ct)];
+        List<string> warnings = [.. await CheckResticOnNodesAsync(manager, state, [policy], ct)];
         var volumes = new BackupCatalog(state).VolumesOf(policy).ToArray();
         if (volumes.Length == 0 && policy.Stack.Length == 0)
             warnings.Add($"no volume {policy.Volume} exists yet; the policy applies once a task has created it");
@@ -51,18 +51,19 @@ internal static class BackupDiagnosis
         return warnings;
     }
 
-    /// <summary>Finds nodes that cannot run restic. Those that time out are left to other checks.</summary>
-    private static async Task<IEnumerable<string>> MissingProgramsAsync(
+    /// <summary>Returns an error for each node that cannot run restic. Other checks report unreachable nodes.</summary>
+    private static async Task<IEnumerable<string>> CheckResticOnNodesAsync(
         ManagerContext manager, StateSnapshot state, IEnumerable<BackupPolicy> policies, CancellationToken ct)
     {
         var catalog = new BackupCatalog(state);
-        var nodes = policies.SelectMany(policy => policy.IsCluster
-                ? state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager)
-                : catalog.VolumesOf(policy)
-                    .SelectMany(name => BackupCatalog.CopiesMatching(state, policy.Namespace, name))
-                    .Select(copy => state.Node(copy.NodeId)).OfType<Node>())
+        var managers = state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager);
+        var nodes = policies.SelectMany(policy => policy.IsCluster ? managers : NodesWithVolumesOf(policy))
             .Where(node => node.IsReady).DistinctBy(node => node.Id).Take(MaxCheckedNodes);
         return (await Task.WhenAll(nodes.Select(CheckAsync))).OfType<string>();
+
+        IEnumerable<Node> NodesWithVolumesOf(BackupPolicy policy) => catalog.VolumesOf(policy)
+            .SelectMany(name => BackupCatalog.CopiesMatching(state, policy.Namespace, name))
+            .Select(volume => state.Node(volume.NodeId)).OfType<Node>();
 
         async Task<string?> CheckAsync(Node node)
         {

@@ -12,15 +12,15 @@ using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Serves the backups of volumes and of the cluster state. The latter need a cluster-wide role.</summary>
-/// <remarks>A run is one backup or restore. A template is a volume name that expands to one volume per slot.</remarks>
+/// <summary>The API for backups of volumes and of the cluster state. The latter need a cluster-wide role.</summary>
+/// <remarks>A run is one backup or restore. A volume name may be a template for one volume per replica.</remarks>
 internal sealed class BackupEndpoints(ApiContext context)
 {
     public const string Kind = "volume-backup";
 
     private const string Volumes = "/swarmnet/v1/volume-backups";
 
-    /// <summary>Each listing is a restic process on some node.</summary>
+    /// <summary>Limits concurrent snapshot listings, because each one starts a restic process on a node.</summary>
     private const int MaxListings = 8;
 
     private int _listings;
@@ -50,7 +50,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             route.Requires(permission(verb).Verb, permission(verb).Kind);
     }
 
-    /// <returns>empty only on the routes of the cluster state</returns>
+    /// <summary>Reads the route's volume name, and records it for the audit log. Empty for the cluster state.</summary>
     private static string NameOf(HttpContext http, ManagerContext manager)
     {
         var name = SlotTemplates.Normalize(http.RouteText("name"));
@@ -121,8 +121,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
-    /// <param name="acceptsData">the user confirms that the current data of a replaced or emptied volume is correct,
-    /// and supersedes the data in earlier snapshots</param>
+    /// <param name="acceptsData">the user confirms that a replaced or emptied volume supersedes its snapshots</param>
     private async Task StartAsync(HttpContext http, bool acceptsData)
     {
         var manager = context.RequireManager(http);
@@ -183,11 +182,10 @@ internal sealed class BackupEndpoints(ApiContext context)
                 .TryAsync(node.Id, request, http.RequestAborted);
             if (result.Error.Length > 0)
                 throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Sanitize(result.Error)}");
-            // Relates each snapshot to the volume's current data, and to the cluster that took it.
-            var lineage = new SnapshotAcceptance(state, new BackupCatalog(state), ns, name, result.Snapshots);
+            var acceptance = new SnapshotAcceptance(state, new BackupCatalog(state), ns, name, result.Snapshots);
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list =
-                [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))];
+                [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, acceptance))];
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally
@@ -196,7 +194,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         }
     }
 
-    /// <summary>Runs restic on the volume's node, or else on this manager, which already has the secrets.</summary>
+    /// <summary>Picks a node with a copy of the volume, or else this manager, which already has the secrets.</summary>
     private Node DefaultNode(StateSnapshot state, string ns, string name, BackupRepository repository)
     {
         var copies = BackupCatalog.ActiveCopies(state, ns, name);
@@ -206,8 +204,10 @@ internal sealed class BackupEndpoints(ApiContext context)
                 return state.Node(last)!; // a repository in a local directory is on the node of the last backup
             copies = [.. BackupCatalog.CopiesMatching(state, ns, name)];
         }
-        return copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node is { IsReady: true })
-            ?? (context.Node.Status.NodeId is { } self ? state.Node(self) : null)
-            ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
+        var volumeNode = copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node?.IsReady == true);
+        if (volumeNode is not null)
+            return volumeNode;
+        var localNode = context.Node.Status.NodeId is { } self ? state.Node(self) : null;
+        return localNode ?? throw ApiException.Unavailable("this manager is not ready: choose a node with --node");
     }
 }

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>A run is one backup or restore. The API's "member" is one replica of a database.</summary>
+/// <summary>Converts backup records to API DTOs. The API calls a database replica a "member".</summary>
 internal static class BackupMapper
 {
     public static BackupStatusDto Write(BackupStatus status) => new()
@@ -87,13 +87,14 @@ internal static class BackupMapper
         UpdatedAt = run.Meta.UpdatedAt,
     };
 
-    /// <param name="lineage">identifies the snapshots that were taken after the volume's data was replaced</param>
-    public static VolumeSnapshotDto Write(ResticSnapshot snapshot, BackupOwners owners, SnapshotAcceptance lineage) => new()
+    /// <param name="acceptance">identifies the snapshots that were taken after the volume's data was replaced</param>
+    public static VolumeSnapshotDto Write(
+        ResticSnapshot snapshot, BackupOwners owners, SnapshotAcceptance acceptance) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,
         OtherCluster = owners.IsOwn(snapshot) ? null : SnapshotNames.OwnerOf(snapshot),
         BeforeRestore = SnapshotNames.IsSafetySnapshot(snapshot) ? true : null,
-        Replaced = lineage.IsReplaced(snapshot) || lineage.IsEmptied(snapshot),
+        Replaced = acceptance.IsReplaced(snapshot) || acceptance.IsEmptied(snapshot),
         Together = SnapshotNames.GroupOf(snapshot) is null ? null : [.. SnapshotNames.SiblingsOf(snapshot)],
     };
 }

@@ -24,8 +24,8 @@ internal static partial class BackupRequests
     public static string VolumeName(string ns, string name)
     {
         name = SlotTemplates.Normalize(name);
-        var parts = name.Split(BackupPolicy.SlotTemplate, 2);
-        if (name.Length > MaxNameLength || !Name().IsMatch(string.Join('1', parts)))
+        var nameOfFirstReplica = string.Join('1', name.Split(BackupPolicy.SlotTemplate, 2));
+        if (name.Length > MaxNameLength || !NamePattern().IsMatch(nameOfFirstReplica))
             throw ApiException.Bad("invalid volume name: expected letters, digits, '_', '.' and '-'"
                 + $", with {BackupPolicy.SlotTemplate} at most once");
         return EngineNames.ProblemOf(ns, name) is { } problem ? throw ApiException.Bad(problem) : name;
@@ -53,7 +53,8 @@ internal static partial class BackupRequests
         if (repository.Secrets().Contains(""))
             throw ApiException.Bad("an S3 repository requires secrets with its keys (--access-key-secret and "
                 + "--secret-key-secret)");
-        return repository.Region.Length == 0 || (repository.Region.Length <= 64 && Name().IsMatch(repository.Region))
+        var region = repository.Region;
+        return region.Length == 0 || (region.Length <= 64 && NamePattern().IsMatch(region))
             ? repository
             : throw ApiException.Bad("invalid region: expected a name such as eu-west-1");
     }
@@ -127,7 +128,6 @@ internal static partial class BackupRequests
         _ => throw ApiException.Bad("invalid snapshot: expected 'latest', or at least 4 hexadecimal digits of its ID"),
     };
 
-    /// <param name="volume">empty for the cluster state</param>
     private static void CheckCombinations(
         BackupPolicyDto dto, string volume, bool hasCommand, BackupConsistency consistency)
     {
@@ -147,7 +147,7 @@ internal static partial class BackupRequests
                 + $"a volume name with {BackupPolicy.SlotTemplate}");
     }
 
-    /// <summary>The value is never quoted, because a URL may contain a password.</summary>
+    /// <summary>Error messages never include the location, because a URL may contain a password.</summary>
     private static string Location(string text)
     {
         var location = text.TrimEnd('/');
@@ -157,7 +157,7 @@ internal static partial class BackupRequests
             return location.Split('/').Skip(1).Any(part => part is "" or "." or "..")
                 ? throw ApiException.Bad("the repository's folder must not contain '.', '..' or '//'")
                 : location;
-        return S3().IsMatch(location) ? location : throw ApiException.Bad(
+        return S3Pattern().IsMatch(location) ? location : throw ApiException.Bad(
             "invalid repository: expected an absolute folder, or s3:https://HOST[:PORT]/BUCKET[/PREFIX] without "
             + "credentials. restic's other backends are not supported");
     }
@@ -182,9 +182,9 @@ internal static partial class BackupRequests
     }
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9_.-]*\z")]
-    private static partial Regex Name();
+    private static partial Regex NamePattern();
 
     [GeneratedRegex(@"^s3:(https?://)?([A-Za-z0-9.-]+|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?"
         + @"(/[A-Za-z0-9_=+-][A-Za-z0-9_.=+-]*)+\z")]
-    private static partial Regex S3();
+    private static partial Regex S3Pattern();
 }

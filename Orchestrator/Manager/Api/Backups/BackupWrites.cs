@@ -11,8 +11,8 @@ using Orchestrator.Manager.Api.Recovery;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Builds the store changes for backup requests. Each attempt to propose them uses a new instance.</summary>
-/// <param name="name">a volume name, or a template for one volume per slot; empty for the cluster state</param>
+/// <summary>Builds the store changes for backup API requests. Create a new instance for each commit attempt.</summary>
+/// <param name="name">a volume name, or a template for one volume per replica; empty for the cluster state</param>
 internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
 {
     private const int MaxPoliciesPerNamespace = 1000;
@@ -52,7 +52,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         if (name.Length > 0)
             BackupRequests.VolumeName(_ns, name);
         var old = StoredPolicy;
-        var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
+        var settings = BackupRequests.Settings(WithStoredCommandDefaults(dto), name);
         if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false })
             ClusterFormat.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
         var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
@@ -97,7 +97,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     }
 
     /// <param name="acceptsData">the user confirms that the current data supersedes that of earlier snapshots</param>
-    /// <returns>one run per volume: an existing manual run that has not begun saving, or else a new run</returns>
+    /// <returns>one run per volume; a manual run that has not reached its Saving phase is reused</returns>
     public BackupRun[] Start(bool acceptsData)
     {
         if (acceptsData)
@@ -120,14 +120,14 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     public IEnumerable<Change> Cancel()
     {
         var unfinished = Runs.Where(run => !run.IsFinished).ToArray();
-        return unfinished.Length > 0
-            ? unfinished.Where(run => run.Error.Length == 0).Select(
-                run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Format >= Formats.Version05 }))
-            : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
+        if (unfinished.Length == 0)
+            throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
+        return unfinished.Where(run => run.Error.Length == 0).Select(
+            run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Format >= Formats.Version05 }));
     }
 
     /// <summary>A policy with a dump command keeps its stored command settings if the request omits them.</summary>
-    private BackupPolicyDto WithKeptSettings(BackupPolicyDto dto)
+    private BackupPolicyDto WithStoredCommandDefaults(BackupPolicyDto dto)
     {
         if (StoredPolicy?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
             return dto;

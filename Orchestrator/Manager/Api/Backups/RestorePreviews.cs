@@ -7,8 +7,8 @@ namespace Orchestrator.Manager.Api.Backups;
 internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
 
 /// <summary>
-/// Dry runs of volume restores. The target node lists the snapshots in the restic repository: the stored history of
-/// backups (<see cref="BackupRun"/>) would not show that the repository is lost, or has newer snapshots.
+/// Dry runs of volume restores. The target node lists the snapshots in the restic repository, because the stored
+/// <see cref="BackupRun"/> records would not show that the repository is lost, or that it has newer snapshots.
 /// </summary>
 internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot state)
 {
@@ -25,7 +25,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw StorageException.Conflict("an earlier restore has lost its node: try again when it has ended");
         run = run with { Phase = BackupPhase.Preparing, Group = "", Warning = "" }; // this phase only lists snapshots
-        var plan = new StepPlan(state, run); // the restic requests of that phase
+        var plan = new StepPlan(state, run);
         foreach (var call in plan.Calls())
             call.Result = await ListAsync(node.Id, call, ct);
         if (run.Settings.Repository is { IsFolder: true } folder && plan.Listings[0].Result.Snapshots.IsEmpty)
@@ -36,7 +36,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
             throw StorageException.Conflict(
                 $"node {node.Description.Hostname} cannot read its repository: {BackupWorker.Sanitize(error)}");
         var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
-        // Siblings are the other volumes of the same tasks, which the caller also restores.
+        // The caller also restores the other volumes of the same tasks, so no warning about them is needed.
         var restores = new RestoreChoice(state, run, history) { WarnsAboutSiblings = false }.Decide();
         return Array.ConvertAll(restores, restore => new RestorePreview(
             restore, history.SnapshotsOf(restore.Source).First(snapshot => snapshot.Id == restore.Snapshot).Time));
@@ -46,7 +46,7 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
     {
         if (_failures.TryGetValue((node, call.Repository), out var known))
             return known;
-        // A stream with the ID of a run in progress would cancel that run's stream.
+        // Clear the run ID: the agent would otherwise cancel the restic operation of a restore that is in progress.
         var request = call.Request with
         {
             RunId = "", Access = RepositorySecrets.Resolve(state, manager.Namespace, call.Repository),

@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Parses and authorizes a request to restore volume <c>name</c>, optionally from another volume.</summary>
+/// <summary>Authorizes a request to restore volume <c>name</c>, and builds the record of that restore.</summary>
 /// <remarks>A restore copies files, or runs a command that loads a dump. See <see cref="RestorePlanner"/>.</remarks>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
 {
@@ -18,7 +18,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     public BackupRun ToRun()
     {
         manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
-        RequireAccess(name);
+        RequireAccessToTasksOf(name);
         var planner = new RestorePlanner(state, _ns, name, new RestoreOptions(
             HasSource: dto.From is not null, HasRepository: dto.Repository is not null,
             HasCommand: dto.Command is [_, ..], dto.Node, text => Lookups.Node(state, text),
@@ -29,7 +29,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         var command = BackupRequests.Command(dto.Command);
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
-        // If no service mounts the target volume, a temporary service that is cloned from sourceTask loads the dump.
+        // If no service mounts the target volume, a temporary (scratch) clone of sourceTask loads the dump.
         var sourceTask = planner.TaskToCloneForScratch(source);
         var run = NewRun(source, writes, command, commandVolume: sourceTask is null ? name : source);
         BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
@@ -38,7 +38,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         if (sourceTask is null || run.Settings.Command.IsEmpty)
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
-        RequireAccess(source);
+        RequireAccessToTasksOf(source);
         return planner.InScratchService(run, sourceTask);
     }
 
@@ -71,8 +71,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         return run;
     }
 
-    /// <summary>Requires access to the volume's tasks, because they may execute the restored files.</summary>
-    private void RequireAccess(string volume)
+    /// <summary>The caller needs access to the volume's tasks, because they may execute the restored files.</summary>
+    private void RequireAccessToTasksOf(string volume)
     {
         foreach (var task in BackupCatalog.ActiveCopies(state, _ns, volume).SelectMany(_users.UsersOf))
             ServicePrivileges.RequireTaskAccess(manager, state, task);
@@ -82,7 +82,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     {
         try
         {
-            RequireAccess(volume);
+            RequireAccessToTasksOf(volume);
             return false;
         }
         catch (ApiException)

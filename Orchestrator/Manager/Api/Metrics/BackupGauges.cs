@@ -5,7 +5,7 @@ using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>Metrics of the volumes that have a backup policy, and of the cluster state. A worker has none.</summary>
+/// <summary>Gauges for each volume with a backup policy, and for the cluster state. Workers report none.</summary>
 internal static class BackupGauges
 {
     public static void AddTo(Meter meter, ApiContext context)

@@ -4,8 +4,8 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Recovery;
 
-/// <summary>Reads the body: the length of a <see cref="RestoreRequestDto"/> (4 bytes, big-endian), its JSON, then the
-/// backup. This keeps the passphrase out of headers and URLs, which may be logged.</summary>
+/// <summary>Reads a cluster restore request: the length of a <see cref="RestoreRequestDto"/> (4 bytes, big-endian), its
+/// JSON, then the backup. This keeps the passphrase out of headers and URLs, which may be logged.</summary>
 internal static class RestoreRequestReader
 {
     private const int MaxJsonBytes = 64 * 1024;

@@ -59,7 +59,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
     }
 
-    /// <summary>Services that swap domains would block each other, so one first moves to an unused path.</summary>
+    /// <summary>Services that swap domains would deadlock, so one first moves to a temporary URL path.</summary>
     private async Task ReleaseSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
     {
         var state = manager.State;
@@ -69,11 +69,12 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             .DistinctBy(owner => owner.Id).ToList();
         if (owners.Count == 0)
             return;
-        var parked = DomainSwaps.Park([.. revision.Services.Select(item => new DomainSwaps.Update(
-            item.Spec.Name, state.ServiceNamed(item.Spec.Name)?.Spec.Labels, item.Spec.Labels))]);
+        var updates = revision.Services.Select(item => new DomainSwaps.Update(
+            item.Spec.Name, Stored: state.ServiceNamed(item.Spec.Name)?.Spec.Labels, Desired: item.Spec.Labels));
+        var temporaryDomains = DomainSwaps.Park([.. updates]);
         foreach (var owner in owners)
         {
-            if (!parked.TryGetValue(owner.Spec.Name, out var domains))
+            if (!temporaryDomains.TryGetValue(owner.Spec.Name, out var domains))
                 continue;
             RequireToWrite(StackChangeDto.Service, owner.Spec.Name, owner);
             await ServiceWrites.ChangeAsync(
@@ -87,7 +88,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         var (current, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
         RequireToWrite(StackChangeDto.ServiceName, recorded.Name, current);
         var spec = new RollbackTarget(state, revision).Resolve(recorded);
-        spec = ServiceNameMapper.Read(state, ServiceNameMapper.Write(spec, spec.Network.Value));
+        spec = ServiceNameMapper.Read(state, ServiceNameMapper.Write(spec, spec.Network.Value)); // validates the spec
         if (current is not null)
         {
             var handover = PortHandover.Of(state, current, spec, now);

@@ -6,17 +6,17 @@ namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>
 /// The leader's backup loop. It advances each run (one backup or restore) through its phases, and starts a worker for
-/// each phase that calls restic. The runs of a group stop their tasks together, so that they share one downtime.
+/// each phase that calls restic. The volumes of a consistency group are backed up during one stop of their tasks.
 /// </summary>
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
-    /// <summary>Each worker is a restic process on the group's node.</summary>
+    /// <summary>Limits the concurrent restic processes of one consistency group, which all run on one node.</summary>
     private const int MaxGroupWorkers = 4;
 
     private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ScheduleInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Backups become overdue, and runs expire, without a change of the state.</summary>
+    /// <summary>The loop must wake up regularly: backups become overdue, and runs expire, as time passes.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
 
     private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
@@ -43,8 +43,8 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 
     private async Task<NextStep> AdvanceAsync(CancellationToken ct)
     {
-        var checksSchedules = context.Time.GetElapsedTime(_schedulesCheckedAt) >= ScheduleInterval;
-        if (checksSchedules)
+        var isScheduleCheckDue = context.Time.GetElapsedTime(_schedulesCheckedAt) >= ScheduleInterval;
+        if (isScheduleCheckDue)
         {
             _schedulesCheckedAt = context.Time.GetTimestamp();
             foreach (var due in BackupScheduler.Decide(context.Store.Current, Now, context.Ids.Next))
@@ -54,9 +54,10 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
         var hasUnfinishedRuns = await ReconcileWorkersAsync(ct);
         if (hasAdvanced || hasUnfinishedRuns)
-            return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
-        // Sleep for long only if the schedules were checked in this round.
-        return new(checksSchedules ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
+            return new NextStep(After: hasAdvanced ? TimeSpan.Zero : ActiveInterval);
+        // A long sleep is safe only if the schedules were checked in this iteration.
+        var delay = isScheduleCheckDue ? IdleTime(context.Store.Current) : ScheduleInterval;
+        return new NextStep(After: delay, OnChange: Inputs.IsAffectedBy);
     }
 
     private TimeSpan? IdleTime(StateSnapshot state)

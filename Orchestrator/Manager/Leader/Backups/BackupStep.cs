@@ -36,18 +36,18 @@ internal sealed class BackupStep(
         try
         {
             if (request.Operation == ResticOperation.RestoreStream)
-                return await DumpOf(run.Settings).ImportAsync((sink, token) => Send(null, sink, token), ct);
+                return await CommandOf(run.Settings).ImportAsync((sink, token) => Send(input: null, sink, token), ct);
             if (request.Operation != ResticOperation.BackUpStream)
-                return await Send(null, null, ct);
+                return await Send(input: null, output: null, ct);
             if (run.IsCluster)
-                return await Send(WriteClusterAsync, null, ct);
-            // A database dump. One with UndoSettings is a safety copy before a restore, and its failure is tolerated.
-            var dump = DumpOf(call.UndoSettings ?? run.Settings);
-            return dump.WithErrorOutput(await Send(dump.ExportAsync, null, ct));
+                return await Send(WriteClusterAsync, output: null, ct);
+            // UndoSettings is set for the dump that is taken before a restore, so that the restore can be undone.
+            var dump = CommandOf(call.UndoSettings ?? run.Settings);
+            return dump.WithErrorOutput(await Send(dump.ExportAsync, output: null, ct));
         }
         catch (StorageException e) when (call.UndoSettings is not null)
         {
-            return new ResticResult { Error = e.Message };
+            return new ResticResult { Error = e.Message }; // the restore proceeds without that dump
         }
 
         Task<ResticResult> Send(
@@ -57,7 +57,7 @@ internal sealed class BackupStep(
                 .RunAsync(run.NodeId ?? context.Self, request, token);
     }
 
-    private DumpCommand DumpOf(BackupSettings settings) => new(
+    private DumpCommand CommandOf(BackupSettings settings) => new(
         context.Streams, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy), settings.Command);
 
     private async Task WriteClusterAsync(ResticExchange.Sink output, CancellationToken ct)

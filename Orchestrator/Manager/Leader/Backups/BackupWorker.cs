@@ -10,7 +10,7 @@ internal sealed record BackupContext(
 /// <summary>Executes one phase of a <see cref="BackupRun"/> with restic, and stores its progress and result.</summary>
 internal sealed class BackupWorker(BackupContext context, string id, BackupPhase phase)
 {
-    /// <summary>The retries must outlast <see cref="ResticStreamRequest.HeartbeatTimeout"/> in total.</summary>
+    /// <summary>All retry delays together must exceed <see cref="ResticStreamRequest.HeartbeatTimeout"/>.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
@@ -19,17 +19,17 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     /// <summary>restic treats a repository lock from another host as stale after 30 minutes.</summary>
     private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 
-    /// <summary>Applies while tasks are stopped, and to pruning, because the next backup prunes again.</summary>
+    /// <summary>Used while tasks are stopped, and for pruning, which the next backup repeats anyway.</summary>
     private static readonly TimeSpan ShortLockTimeout = TimeSpan.FromSeconds(30);
 
     private volatile ResticReport? _progress;
     private IReadOnlyList<VolumeSnapshots> _listings = [];
 
-    /// <summary>Makes one attempt. The loop starts another worker if the run is still in this phase.</summary>
+    /// <summary>Makes one attempt. <see cref="BackupLoop"/> retries if the run is still in this phase.</summary>
     /// <exception cref="ProposalException">a write may have been lost</exception>
     public async Task RunAsync(CancellationToken ct)
     {
-        if (Find(context.Store.Current) is not { } run)
+        if (FindPendingRun(context.Store.Current) is not { } run)
             return;
         if (!BackupPlanner.MayAttempt(run))
         {
@@ -53,7 +53,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         }
     }
 
-    /// <summary>The text comes from a task or a server, and is printed on terminals.</summary>
+    /// <summary>Truncates untrusted text from a task or server, and makes it safe to print on a terminal.</summary>
     public static string Sanitize(string text) =>
         string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
 
@@ -79,31 +79,31 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private async Task<ResticResult> ExecuteAsync(BackupRun run, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var attempt = new BackupStep(context, context.Store.Current, run, report => _progress = report);
-        _listings = attempt.Listings;
-        var step = attempt.RunAsync(lifetime.Token);
+        var step = new BackupStep(context, context.Store.Current, run, report => _progress = report);
+        _listings = step.Listings;
+        var work = step.RunAsync(lifetime.Token);
         try
         {
-            while (await Task.WhenAny(step, Task.Delay(ProgressInterval, context.Time, CancellationToken.None)) != step)
+            while (await Task.WhenAny(work, Task.Delay(ProgressInterval, context.Time, CancellationToken.None)) != work)
                 if (_progress is { BytesDone: > 0 } report)
                     await UpdateAsync(latest => latest with
                     {
                         BytesDone = report.BytesDone, BytesTotal = report.BytesTotal, Waiting = "",
                     }, ct);
-            return await step;
+            return await work;
         }
         finally
         {
             await lifetime.CancelAsync();
-            await ((Task)step).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private BackupRun? Find(StateSnapshot state) =>
-        state.All(StoredKinds.BackupRuns).GetValueOrDefault(id) is { } run && run.Phase == phase
-        && BackupPlanner.HasStep(run)
-            ? run
-            : null;
+    private BackupRun? FindPendingRun(StateSnapshot state)
+    {
+        var run = state.All(StoredKinds.BackupRuns).GetValueOrDefault(id);
+        return run is not null && run.Phase == phase && BackupPlanner.HasStep(run) ? run : null;
+    }
 
     private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(
         (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).AfterStep(result, _listings), ct);
@@ -119,7 +119,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         while (true)
         {
             var state = context.Store.Current;
-            if (Find(state) is not { } run || decide(state, run) is not { IsEmpty: false } changes)
+            if (FindPendingRun(state) is not { } run || decide(state, run) is not { IsEmpty: false } changes)
                 return;
             var transaction = Transaction.Of(changes.AsSpan()) with { At = context.Time.GetUtcNow() };
             if ((await context.Proposer.ProposeAsync(transaction, ct)).Accepted)

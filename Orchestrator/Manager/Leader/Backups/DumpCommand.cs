@@ -19,11 +19,11 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
         ? BackupWorker.Sanitize($"the command's standard error ends with: {errors}")
         : "";
 
-    /// <summary>Adds the error output of <see cref="ExportAsync"/>. Some programs report progress there.</summary>
+    /// <summary>Attaches the dump's stderr, as a warning only if the dump is small: it may be just progress.</summary>
     public ResticResult WithErrorOutput(ResticResult result) =>
         _exported < SuspectBytes ? result with { Warning = ErrorOutput } : result with { Note = ErrorOutput };
 
-    /// <summary>Returns only if the command has written something and exited with 0.</summary>
+    /// <summary>Streams the dump to the output. Throws if the dump is empty, or if the exit code is not 0.</summary>
     public async Task ExportAsync(ResticExchange.Sink output, CancellationToken ct)
     {
         await using var stream = await OpenAsync(hasInput: false, ct);
@@ -33,7 +33,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
             throw StorageException.Conflict("the command wrote nothing to its standard output");
     }
 
-    /// <param name="restore">writes the dump; after an error the command is killed, and sees no end of input</param>
+    /// <param name="restore">writes the dump; if it fails, the command is killed before it sees end of input</param>
     public async Task<ResticResult> ImportAsync(
         Func<ResticExchange.Sink, CancellationToken, Task<ResticResult>> restore, CancellationToken ct)
     {

@@ -8,29 +8,28 @@ using Orchestrator.Manager.Leader.Images;
 namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>
-/// Backs up images that were pushed to nodes instead of a registry, one snapshot each, to the cluster state's
+/// Backs up images that were pushed to nodes instead of a registry. Each becomes a snapshot in the cluster state's
 /// repository. restic runs on the leader, so no worker gets that repository's secrets. Use one instance per operation.
 /// </summary>
 /// <param name="self">the leader's node</param>
 internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, NodeId self, StateSnapshot state)
 {
     private const string FileName = "image";
-    private const int BufferBytes = ResticStreamRequest.MaxDataBytes;
 
     private readonly NodeImages _nodeImages = new(streams, time);
     private readonly BackupOwners _owners = new(state.Cluster!);
 
-    /// <summary>Saves the images of the current services that this cluster has not saved yet.</summary>
-    /// <returns>a warning; empty if all are in the repository</returns>
+    /// <summary>Backs up the images of the current services that this cluster has not backed up yet.</summary>
+    /// <returns>a warning; empty if all images are in the repository</returns>
     public async Task<string> SaveAsync(CancellationToken ct)
     {
         var images = ImageCatalog.CurrentImages(state).DistinctBy(SnapshotNames.ImageTag).ToList();
         if (images.Count == 0)
             return "";
-        var listing = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
-        var saved = listing.Snapshots.Where(_owners.IsOwn).SelectMany(one => one.Tags).ToHashSet();
+        var listing = await ListAsync(ct);
+        var backedUpTags = listing.Snapshots.Where(_owners.IsOwn).SelectMany(snapshot => snapshot.Tags).ToHashSet();
         List<string> failures = [];
-        foreach (var image in images.Where(image => !saved.Contains(SnapshotNames.ImageTag(image))))
+        foreach (var image in images.Where(image => !backedUpTags.Contains(SnapshotNames.ImageTag(image))))
             if (await SaveAsync(image, ct) is { Length: > 0 } error)
                 failures.Add($"the image {image.Split('@')[0]} is not in the backup: {error}");
         return string.Join("; ", failures);
@@ -41,27 +40,29 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
     public async Task<string> PruneAsync(IEnumerable<ResticSnapshot> kept, CancellationToken ct)
     {
         var stateSnapshots = kept.Where(_owners.IsOwn).ToList();
-        if (stateSnapshots.Exists(one => one.Tags.Length >= ResticSnapshot.MaxTags))
+        if (stateSnapshots.Exists(snapshot => snapshot.Tags.Length >= ResticSnapshot.MaxTags))
             return ""; // a listing truncates tags, so some needed images are unknown
-        var result = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
-        var unneeded = result.Snapshots.Where(
-            image => _owners.IsOwn(image) && !stateSnapshots.Exists(one => image.Tags.All(one.Tags.Contains))).ToList();
+        var result = await ListAsync(ct);
+        var unneeded = result.Snapshots.Where(image => _owners.IsOwn(image) && !IsNeeded(image)).ToList();
         if (unneeded.Count > 0)
-            result = await RunAsync(new(streams, time), new()
+            result = await RunAsync(new ResticExchange(streams, time), new ResticStreamRequest
             {
                 Operation = ResticOperation.Prune, Tags = SnapshotNames.OwnerTags(state.Cluster!),
-                Forget = [.. unneeded.Select(one => one.Id)],
+                Forget = [.. unneeded.Select(image => image.Id)],
             }, ct);
         return result.Error.Length == 0 ? "" : $"old images were not removed: {result.Error}";
+
+        bool IsNeeded(ResticSnapshot image) => stateSnapshots.Exists(backup => image.Tags.All(backup.Tags.Contains));
     }
 
-    /// <summary>Accepts any cluster's snapshot, because the node verifies the image against its digest.</summary>
-    /// <returns>why the node did not get the image; empty if it did</returns>
+    /// <summary>Restores an image to a node. Any cluster's snapshot is safe, as the node verifies the digest.</summary>
+    /// <returns>an error; empty on success</returns>
     public async Task<string> RestoreAsync(NodeId node, ImageStreamRequest import, CancellationToken ct)
     {
-        var listing = await RunAsync(new(streams, time), new() { Operation = ResticOperation.List }, ct);
+        var listing = await ListAsync(ct);
         var tag = SnapshotNames.ImageTag(import.Image);
-        if (listing.Snapshots.OrderBy(_owners.RankOf).LastOrDefault(one => one.Tags.Contains(tag)) is not { } snapshot)
+        var snapshot = listing.Snapshots.OrderBy(_owners.RankOf).LastOrDefault(image => image.Tags.Contains(tag));
+        if (snapshot is null)
             return listing.Error.Length > 0 ? listing.Error : "it is in no snapshot";
         var pipe = new Pipe();
         var importing = ImportAsync();
@@ -111,10 +112,10 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         return reply.Error;
     }
 
-    /// <summary>Parses the transfer while copying it, so a truncated one never becomes the image's snapshot.</summary>
+    /// <summary>Parses the image stream while copying it, so that a truncated image is never backed up.</summary>
     private static async Task CopyVerifiedAsync(Stream transfer, ResticExchange.Sink sink, CancellationToken ct)
     {
-        var (pipe, buffer) = (new Pipe(), new byte[BufferBytes]);
+        var (pipe, buffer) = (new Pipe(), new byte[ResticStreamRequest.MaxDataBytes]);
         try
         {
             await Task.WhenAll(ParseAsync(), CopyAsync());
@@ -142,12 +143,15 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         }
     }
 
+    private Task<ResticResult> ListAsync(CancellationToken ct) =>
+        RunAsync(new ResticExchange(streams, time), new ResticStreamRequest { Operation = ResticOperation.List }, ct);
+
     private async Task<ResticResult> RunAsync(
         ResticExchange exchange, ResticStreamRequest request, CancellationToken ct)
     {
         try
         {
-            var policy = new BackupCatalog(state).PolicyOf("", "")
+            var policy = new BackupCatalog(state).PolicyOf("", "") // empty names select the cluster state
                 ?? throw StorageException.Conflict("the cluster state has no backup policy");
             return await exchange.TryAsync(self, request with
             {

@@ -10,7 +10,7 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
     /// <summary>The delay after an inconclusive check, and the polling interval.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
 
-    /// <summary>Lets a series of backups end first.</summary>
+    /// <summary>Delays a check until a burst of backups has ended.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(5);
 
     private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
@@ -20,8 +20,8 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
         Debounce = Debounce,
     };
 
-    /// <summary>By repository (target): when a check ended without a result.</summary>
-    private readonly Dictionary<string, long> _inconclusive = new(StringComparer.Ordinal);
+    /// <summary>The timestamp of each repository's last inconclusive check.</summary>
+    private readonly Dictionary<string, long> _inconclusiveAt = new(StringComparer.Ordinal);
 
     public Task RunAsync(CancellationToken ct) => _loop.RunAsync(StepAsync, ct);
 
@@ -29,20 +29,20 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
     {
         var (state, now) = (context.Store.Current, context.Time.GetUtcNow());
         var due = RepositoryChecks.Due(state, context.Self, now).FirstOrDefault(candidate =>
-            !_inconclusive.TryGetValue(candidate.Target, out var at) || context.Time.GetElapsedTime(at) >= Pause);
+            !_inconclusiveAt.TryGetValue(candidate.Target, out var at) || context.Time.GetElapsedTime(at) >= Pause);
         if (due is null)
-            return new(state.All(StoredKinds.BackupPolicies).IsEmpty ? null : Pause, Inputs.IsAffectedBy);
+            return new NextStep(state.All(StoredKinds.BackupPolicies).IsEmpty ? null : Pause, Inputs.IsAffectedBy);
         if (await CheckAsync(state, due, ct) is not { } error)
         {
-            _inconclusive[due.Target] = context.Time.GetTimestamp();
-            return new(TimeSpan.Zero);
+            _inconclusiveAt[due.Target] = context.Time.GetTimestamp();
+            return new NextStep(After: TimeSpan.Zero);
         }
-        _inconclusive.Remove(due.Target);
+        _inconclusiveAt.Remove(due.Target);
         var check = new RepositoryCheck { Target = due.Target, At = now, Round = due.NextRound, Error = error };
         while (RepositoryChecks.Record(context.Store.Current, due, check) is { IsEmpty: false } changes
             && !await _loop.TryProposeAsync(context.Proposer, changes, ct))
             await Task.Delay(Debounce, context.Time, ct);
-        return new(TimeSpan.Zero);
+        return new NextStep(After: TimeSpan.Zero);
     }
 
     /// <returns>the error, empty for an intact repository; null if the check could not be completed</returns>

@@ -29,7 +29,7 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         try
         {
             var inputEndedFirst = await Task.WhenAny(result, input) == input;
-            // A failure of the connection is left to the receiver, which may still get restic's own error.
+            // If sending failed with an IOException, keep receiving: restic's own error may still arrive.
             if (inputEndedFirst && input.Exception?.InnerException is not IOException && !await input)
                 return new() { Error = "the dump is less than half as large as the last one", IsEmptied = true };
             return await result;
@@ -42,15 +42,8 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 
         async Task SendAsync(ResticInput frame)
         {
-            await writeLock.WaitAsync(stop.Token);
-            try
-            {
-                await FrameStream.WriteFrameAsync(stream, frame, stop.Token);
-            }
-            finally
-            {
-                writeLock.Release();
-            }
+            using var permit = await writeLock.AcquireAsync(stop.Token);
+            await FrameStream.WriteFrameAsync(stream, frame, stop.Token);
         }
 
         async Task SendHeartbeatsAsync()
@@ -80,7 +73,7 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         }
     }
 
-    /// <summary>Every failure becomes the result's error.</summary>
+    /// <summary>Runs the request, and returns a connection failure as the result's error instead of throwing.</summary>
     public async Task<ResticResult> TryAsync(NodeId node, ResticStreamRequest request, CancellationToken ct)
     {
         try

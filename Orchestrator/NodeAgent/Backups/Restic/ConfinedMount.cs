@@ -22,7 +22,7 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
             || ProgramPath.Find("nsenter", ProgramPath.Default, "/") is not { } program)
             return null;
         SafeFileHandle? handle = null;
-        // Use a dedicated thread: it never leaves the namespace, and any thread that it started would inherit it.
+        // Use a dedicated thread: unshare moves it into the namespace for good, along with any thread that it starts.
         var thread = new Thread(() => handle = Enter(directory));
         thread.Start();
         thread.Join();
@@ -41,11 +41,11 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle mountNs) : ID
 
     private static SafeFileHandle? Enter(string directory)
     {
-        const uint Limits = NoSymlinkFollow | LibC.MS_NODEV | LibC.MS_NOSUID | LibC.MS_NOEXEC;
+        const uint Restrictions = NoSymlinkFollow | LibC.MS_NODEV | LibC.MS_NOSUID | LibC.MS_NOEXEC;
         if (LibC.unshare(LibC.CLONE_NEWNS) != 0
             || LibC.mount("", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null) != 0
             || LibC.mount(directory, directory, null, LibC.MS_BIND, null) != 0
-            || LibC.mount("", directory, null, LibC.MS_REMOUNT | LibC.MS_BIND | Limits, null) != 0)
+            || LibC.mount("", directory, null, LibC.MS_REMOUNT | LibC.MS_BIND | Restrictions, null) != 0)
             return null;
         try
         {

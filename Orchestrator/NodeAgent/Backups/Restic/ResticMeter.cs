@@ -22,7 +22,7 @@ internal sealed class ResticMeter
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Changes whenever restic has advanced, even without reading much.</summary>
+    /// <summary>A counter for stall detection. It changes whenever restic advances, even if it reads little.</summary>
     public long Steps
     {
         get => Volatile.Read(ref field);

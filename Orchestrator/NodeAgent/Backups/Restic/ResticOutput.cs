@@ -3,31 +3,34 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
-/// <summary>How a restic process ended. The checks cover version 0.14, which exits with 1 for every failure.</summary>
+/// <summary>How restic exited. Version 0.14 exits with 1 for every failure, so error texts are matched too.</summary>
 /// <param name="Errors">the last lines of its standard error, without credentials</param>
 internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 {
     public const int Incomplete = 3;
 
+    private const int NoRepositoryCode = 10;
+    private const int LockedCode = 11;
+    private const int WrongPasswordCode = 12;
     private const int MaxMessageLength = 600;
 
     /// <summary>There was an error other than a file being deleted during the backup.</summary>
     public bool HasReadErrors { get; init; }
 
     /// <summary>The storage responded, and has no repository. An unreachable server does not count.</summary>
-    public bool IsRepositoryMissing => Code == 10 || (Code != 0 && Errors.Any(line =>
+    public bool IsRepositoryMissing => Code == NoRepositoryCode || (Code != 0 && Errors.Any(line =>
         line.Contains(ResticOutput.NoConfig, StringComparison.Ordinal)
         && (line.EndsWith("config: no such file or directory", StringComparison.Ordinal)
             || line.Contains("specified key does not exist", StringComparison.Ordinal)
             || line.Contains("specified bucket does not exist", StringComparison.Ordinal))));
 
-    public bool IsLocked => Code == 11 || (Code == 1 && Mentions("repository is already locked"));
+    public bool IsLocked => Code == LockedCode || (Code == 1 && Mentions("repository is already locked"));
 
     public string Message
     {
         get
         {
-            if (Code == 12 || Mentions("wrong password or no key found"))
+            if (Code == WrongPasswordCode || Mentions("wrong password or no key found"))
                 return "the password does not open the repository: check the password secret";
             var lines = Errors.SkipWhile(line => Mentions("Fatal: ") && !IsFatal(line)) // from the fatal error, if any
                 .TakeWhile(line => !line.StartsWith("Is there a repository", StringComparison.Ordinal)).Distinct();
@@ -60,8 +63,8 @@ internal static class ResticOutput
     private static readonly string[] PermanentErrors =
         ["bucket does not exist", "Access Denied", "Access Key Id", "signature", "x509: ", NotDirectory];
 
-    /// <summary>Newer versions retry for 15 minutes to open a repository, whatever the storage responds.</summary>
-    /// <returns>the error as version 0.14 reports it; null unless the line announces a pointless retry</returns>
+    /// <summary>Detects a permanent failure to open a repository, which newer versions retry for 15 minutes.</summary>
+    /// <returns>the error in the format of version 0.14; null if the line is not about such a failure</returns>
     public static string? PermanentError(string line) =>
         line.StartsWith("Stat(<config/", StringComparison.Ordinal) && line.Split(": ", 2) is [_, var cause]
         && PermanentErrors.Any(error => cause.Contains(error, StringComparison.OrdinalIgnoreCase))

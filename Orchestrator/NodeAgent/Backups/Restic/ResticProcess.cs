@@ -22,14 +22,14 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
     public Action<long>? OnBytesWritten { get; init; }
 }
 
-/// <summary>Runs restic on one repository. No process outlives its call, or the daemon.</summary>
+/// <summary>Runs restic on one repository. The process never outlives the method call or the daemon.</summary>
 /// <param name="home">the directory for the cache and temporary files</param>
 internal sealed class ResticProcess(
     ResticProgram program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
 {
     private const int MaxErrorLines = 8;
 
-    /// <summary>The bytes read that count as progress. Retrying requests and refreshing the lock reads fewer.</summary>
+    /// <summary>Reading fewer bytes is not progress, because retries and lock refreshes also read a little.</summary>
     private const int MinProgressBytes = 256 * 1024;
 
     /// <summary>The disk space kept free for the node's other tasks; at most 5 % of the disk.</summary>
@@ -79,7 +79,9 @@ internal sealed class ResticProcess(
             await Task.WhenAll(reading, writing, errors).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var exit = await errors with { Code = process.ExitCode };
-        return !isStalled ? exit : throw new ResticException(
+        if (!isStalled)
+            return exit;
+        throw new ResticException(
             $"restic made no progress for {DurationSyntax.Format(stallLimit.Ticks * 100)}: check that this node can "
             + $"reach {access.Location}{(exit.Errors is [var first, ..] ? $" ({first})" : "")}");
 
@@ -101,13 +103,11 @@ internal sealed class ResticProcess(
 
     private ProcessStartInfo StartInfo(ResticCall call, FileStream? caFile)
     {
-        var start = HostProgram.StartInfo(program.SetPriv,
-        [
-            .. call.Mount?.Prefix(call.Directory) ?? [], program.Restic,
-            .. caFile is null ? Array.Empty<string>()
-                : [$"--cacert=/proc/{Environment.ProcessId}/fd/{caFile.SafeFileHandle.DangerousGetHandle()}"],
-            .. call.Arguments,
-        ]);
+        var nsenter = call.Mount?.Prefix(call.Directory) ?? [];
+        string[] caFlag = caFile is null
+            ? []
+            : [$"--cacert=/proc/{Environment.ProcessId}/fd/{caFile.SafeFileHandle.DangerousGetHandle()}"];
+        var start = HostProgram.StartInfo(program.SetPriv, [.. nsenter, program.Restic, .. caFlag, .. call.Arguments]);
         start.WorkingDirectory = call.Directory;
         (string Name, string Value)[] variables =
         [
@@ -126,7 +126,7 @@ internal sealed class ResticProcess(
         ChildProcess process, ResticCall call, bool hasCache, List<Task> pipes, CancellationToken ct)
     {
         var exited = process.WaitForExitAsync(ct);
-        var (read, steps, lastProgressAt) = (0L, Meter.Steps, time.GetTimestamp());
+        var (lastBytesRead, lastSteps, lastProgressAt) = (0L, Meter.Steps, time.GetTimestamp());
         while (!exited.IsCompleted)
         {
             var first = await Task.WhenAny([exited, Task.Delay(PollInterval, time, CancellationToken.None), .. pipes]);
@@ -136,9 +136,9 @@ internal sealed class ResticProcess(
             call.OnBytesWritten?.Invoke(ReadIoCounter(process.Id, "wchar:"));
             if (hasCache && IsAlmostFull(home))
                 throw new ResticException($"the disk of {home} is almost full: the next attempt uses no cache");
-            var readNow = ReadIoCounter(process.Id, "rchar:");
-            if (readNow - read >= MinProgressBytes || Meter.Steps != steps || Meter.IsBlocked)
-                (read, steps, lastProgressAt) = (readNow, Meter.Steps, time.GetTimestamp());
+            var bytesRead = ReadIoCounter(process.Id, "rchar:");
+            if (bytesRead - lastBytesRead >= MinProgressBytes || Meter.Steps != lastSteps || Meter.IsBlocked)
+                (lastBytesRead, lastSteps, lastProgressAt) = (bytesRead, Meter.Steps, time.GetTimestamp());
             else if (time.GetElapsedTime(lastProgressAt) > stallLimit)
                 return false;
         }
@@ -165,12 +165,12 @@ internal sealed class ResticProcess(
         await exited;
     }
 
-    private async Task<ResticExit> ReadErrorsAsync(ChildProcess process, VanishedFiles? vanished)
+    private async Task<ResticExit> ReadErrorsAsync(ChildProcess process, VanishedFiles? deletedFiles)
     {
         var (lines, hasReadErrors) = (new Queue<string>(), false);
         await ResticRecordStream.ReadLinesAsync(process.Errors.BaseStream, raw =>
         {
-            if (ResticOutput.Parse(raw) is { Item: not null } error && vanished?.Explains(error) == true)
+            if (ResticOutput.Parse(raw) is { Item: not null } error && deletedFiles?.Explains(error) == true)
                 return;
             hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal); // the JSON field that names a file
             foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))

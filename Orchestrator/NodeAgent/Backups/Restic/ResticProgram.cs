@@ -5,9 +5,8 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 /// <summary>The paths of the host's restic, and of <c>setpriv</c>, which kills it when the daemon exits.</summary>
 internal sealed record ResticProgram(string Restic, string SetPriv)
 {
-    /// <summary>Searched for each operation, so that an installation needs no restart of the daemon.</summary>
+    /// <summary>Called for each operation, so that restic can be installed without restarting the daemon.</summary>
     /// <param name="path">null: the daemon's <c>PATH</c>, then the standard directories</param>
-    /// <exception cref="ResticException">a program is not installed</exception>
     public static ResticProgram Find(string? path = null)
     {
         path ??= $"{Environment.GetEnvironmentVariable("PATH")}:{ProgramPath.Default}";

@@ -2,12 +2,12 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
-/// <summary>Limits the size of each line or JSON value of restic's output, which the repository controls.</summary>
+/// <summary>Limits the size of each line or JSON value in restic's output, since repositories are untrusted.</summary>
 internal sealed class ResticRecordStream(Stream output) : ForwardStream
 {
     public const int MaxBytes = 4 << 20;
 
-    private long _bytes;
+    private long _bytesInRecord;
 
     public override bool CanWrite => false;
 
@@ -22,17 +22,17 @@ internal sealed class ResticRecordStream(Stream output) : ForwardStream
         }
     }
 
-    public void EndRecord() => _bytes = 0;
+    public void EndRecord() => _bytesInRecord = 0;
 
     public override async ValueTask<int> ReadAsync(
         Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        Counted(await output.ReadAsync(buffer, cancellationToken));
+        CountBytes(await output.ReadAsync(buffer, cancellationToken));
 
-    public override int Read(Span<byte> buffer) => Counted(output.Read(buffer));
+    public override int Read(Span<byte> buffer) => CountBytes(output.Read(buffer));
 
     public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
 
-    private int Counted(int count) => (_bytes += count) <= MaxBytes
+    private int CountBytes(int count) => (_bytesInRecord += count) <= MaxBytes
         ? count
         : throw new ResticException($"restic wrote a message of over {MaxBytes >> 20} MiB: run restic check");
 }

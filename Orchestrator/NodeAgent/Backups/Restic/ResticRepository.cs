@@ -3,15 +3,15 @@ using System.Text.Json;
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>
-/// The operations on the snapshots of one volume. All of them throw <see cref="ResticException"/>. A precopy is a first
-/// pass while the tasks still run, which shortens the backup for which they are stopped.
+/// Runs restic commands on the snapshots of one volume, and throws <see cref="ResticException"/> on failure. A precopy
+/// is a first backup pass while the tasks still run. It shortens the final pass, for which they are stopped.
 /// </summary>
 internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest request, TimeProvider time)
 {
     /// <summary>Only the newest snapshots are listed.</summary>
     private const int MaxSnapshots = 5000;
 
-    /// <summary>The total for all listed snapshots, so that they fit into one message to the manager.</summary>
+    /// <summary>Limits the tags of all listed snapshots, so that the list fits in one frame to the manager.</summary>
     private const int MaxTagBytes = ResticStreamRequest.MaxFrameBytes * 3 / 4;
 
     private const string CannotReadSafely =
@@ -71,11 +71,11 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         if (request.RereadSince is { } since)
             await Task.Run(() => VolumeFiles.MarkChanged(directory, since, ct), ct);
         var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
-        var (exit, result) = await SaveAsync(
+        var (exit, result) = await RunBackupAsync(
             isPrecopy ? PrecopyHost : request.Host, await SourceArgumentsAsync(directory, ct),
             call => call with { Directory = Path.GetDirectoryName(directory)!, Mount = mount, DeletedFiles = vanished },
             ct);
-        // The other possible exit code means an incomplete snapshot, which is acceptable for a precopy.
+        // A nonzero exit code here means an incomplete snapshot, which is acceptable for a precopy.
         if (exit.Code == 0 || isPrecopy)
             return result with { StartedAt = startedAt };
         return request.Operation == ResticOperation.BackUpLive && !exit.HasReadErrors
@@ -105,17 +105,17 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         }
     }
 
-    /// <param name="write">throws unless the data is complete, and then no snapshot is saved</param>
+    /// <param name="write">writes the data; it must throw if the data is incomplete, to prevent a snapshot</param>
     public async Task<ResticResult> BackUpAsync(Func<Stream, CancellationToken, Task> write, CancellationToken ct)
     {
-        var (exit, result) = await SaveAsync(
+        var (exit, result) = await RunBackupAsync(
             request.Host, ["--stdin", $"--stdin-filename={request.FileName}", "--force"],
             call => call with { Write = write }, ct);
         exit.EnsureSuccess();
         return result;
     }
 
-    /// <summary>Removes the precopies, and the snapshots that the request names or its retention drops.</summary>
+    /// <summary>Removes the precopy snapshots, those listed in the request, and those expired by retention.</summary>
     public async Task<ResticResult> PruneAsync(CancellationToken ct)
     {
         var keep = request.Retention;
@@ -127,7 +127,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
         exit.EnsureSuccess();
-        string[] ids = [.. precopies.Select(copy => copy.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
+        string[] ids = [.. precopies.Select(item => item.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
         if (ids.Length > 0)
             await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
         // By default restic also groups by path, which changes with a move or a restore.
@@ -137,17 +137,18 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         return new ResticResult();
     }
 
-    /// <param name="directory">empty, unless an earlier attempt has completed</param>
+    /// <param name="directory">the target; if it is not empty, an earlier attempt has completed the restore</param>
     public async Task<ResticResult> RestoreAsync(string directory, CancellationToken ct)
     {
         if (Directory.EnumerateFileSystemEntries(directory).Any())
             return new ResticResult();
         var listing = new SnapshotListing();
-        (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], JsonLineReader(line =>
+        var readListing = JsonLineReader(line =>
         {
             listing.Add(line);
             restic.Meter.Steps++;
-        })), ct)).EnsureSuccess();
+        });
+        (await restic.RunAsync(new(["ls", "--json", "--no-lock", request.Snapshot], readListing), ct)).EnsureSuccess();
         var root = listing.RequireRoot();
         restic.Meter.BytesTotal = listing.Bytes;
         var staging = $"{directory}.restoring";
@@ -223,20 +224,20 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         (await restic.RunAsync(new(arguments, DiscardAsync), ct)).EnsureSuccess();
 
     /// <returns>an exit with code 0, or with the code for an incomplete snapshot</returns>
-    private async Task<(ResticExit Exit, ResticResult Result)> SaveAsync(
-        string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
+    private async Task<(ResticExit Exit, ResticResult Result)> RunBackupAsync(
+        string host, string[] source, Func<ResticCall, ResticCall> configure, CancellationToken ct)
     {
         var (meter, summary) = (restic.Meter, new ResticLine());
-        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source],
-            JsonLineReader(line =>
+        var readOutput = JsonLineReader(line =>
         {
             if (line.MessageType == "summary")
                 summary = line;
             else if (line.MessageType == "status")
                 (meter.BytesDone, meter.BytesTotal, meter.Steps) =
                     (line.BytesDone, line.TotalBytes, line.FilesDone + line.BytesDone);
-        }));
-        var exit = await restic.RunAsync(adapt(call), ct);
+        });
+        var call = new ResticCall(["backup", "--json", .. HostAndTagFlags(host, request.Tags), .. source], readOutput);
+        var exit = await restic.RunAsync(configure(call), ct);
         if (exit.Code != ResticExit.Incomplete)
             exit.EnsureSuccess();
         return ResticOutput.IsSnapshotId(summary.SnapshotId)
@@ -250,9 +251,9 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var (snapshots, isValid) = (new PriorityQueue<ResticSnapshot, DateTimeOffset>(), true);
         var exit = await restic.RunAsync(
             new(["snapshots", "--json", "--no-lock", .. HostAndTagFlags(host, tags)], ReadAsync), ct);
-        return exit.Code == 0 && !isValid
-            ? throw new ResticException("cannot parse restic's list of snapshots: install version 0.14 or newer")
-            : (exit, [.. snapshots.UnorderedItems.Select(item => item.Element).OrderBy(snapshot => snapshot.Time)]);
+        if (exit.Code == 0 && !isValid)
+            throw new ResticException("cannot parse restic's list of snapshots: install version 0.14 or newer");
+        return (exit, [.. snapshots.UnorderedItems.Select(item => item.Element).OrderBy(snapshot => snapshot.Time)]);
 
         async Task ReadAsync(Stream output, CancellationToken token)
         {

@@ -3,7 +3,7 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>
-/// Validates a snapshot before root restores it. Anyone with the repository's password can write any tree. Pure.
+/// Validates a snapshot before it is restored as root, since anyone with the repository's password can forge one. Pure.
 /// </summary>
 internal sealed class SnapshotListing
 {
@@ -26,16 +26,15 @@ internal sealed class SnapshotListing
             _isValid &= line.Id is not null; // only the snapshot's own line has no path
             return;
         }
-        _isValid = _isValid && (_root is null
-            ? type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1 // the first entry is one top-level folder
-            // restic would write through a link or device that has the name of another entry.
-            : path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsUnique(path, type));
+        if (_root is null) // the first entry must be a top-level directory
+            _isValid &= type == "dir" && path.LastIndexOf('/') == 0 && path.Length > 1;
+        else // paths must be unique, or restic could write through a link or device with the same path
+            _isValid = _isValid && path.StartsWith($"{_root}/", StringComparison.Ordinal) && IsUnique(path, type);
         _root ??= path;
         Bytes += type == "file" ? line.Size : 0;
     }
 
     /// <returns>the path of the volume's directory in the snapshot</returns>
-    /// <exception cref="ResticException">the snapshot is not one directory with unique names</exception>
     public string RequireRoot() => _isValid && _root is not null
         ? _root
         : throw new ResticException("the snapshot is not a backup of a volume: it must hold exactly one directory, "

@@ -6,9 +6,9 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 /// <param name="directory">the directory that is backed up; restic runs in its parent</param>
 internal sealed class VanishedFiles(string directory, DateTimeOffset startedAt)
 {
+    /// <summary>Whether the error is harmless: it is about a deleted file, or from restic's size estimate.</summary>
     public bool Explains(ResticLine error)
     {
-        // The scan only estimates the size.
         if (error.During == "scan")
             return true;
         if (ResticOutput.CauseOf(error) is { } cause)

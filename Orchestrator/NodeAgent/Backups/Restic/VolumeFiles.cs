@@ -9,7 +9,7 @@ internal static class VolumeFiles
     private const long UtimeNow = (1 << 30) - 1;
     private const long UtimeOmit = (1 << 30) - 2;
 
-    /// <summary>Fewer new files do not indicate a wipe: programs such as Redis routinely replace all theirs.</summary>
+    /// <summary>Fewer new files do not indicate a wipe, because programs such as Redis replace their files.</summary>
     private const int MinRecreatedFiles = 10;
 
     /// <summary>Covers file systems with coarse timestamps.</summary>
@@ -66,7 +66,7 @@ internal static class VolumeFiles
     public static bool WasRecreated(
         string directory, DateTimeOffset since, long byteLimit, long minBytes, CancellationToken ct)
     {
-        var entries = new FileSystemEnumerable<(string, bool, long)>(
+        var entries = new FileSystemEnumerable<(string Path, bool IsDirectory, long Length)>(
             directory, (ref entry) => (entry.ToFullPath(), entry.IsDirectory, entry.Length), WithoutLinks);
         var (files, bytes, hasNewDirectory) = (0, 0L, false);
         foreach (var (path, isDirectory, length) in entries)
