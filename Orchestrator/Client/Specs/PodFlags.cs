@@ -50,7 +50,7 @@ internal static class PodFlags
         return AddAsync(run, "-add", spec, ct);
     }
 
-    /// <returns>null for the main container</returns>
+    /// <returns>the container that <c>--container</c> selects; null for the main container</returns>
     public static PodContainerDto? Selected(Invocation run, ServiceSpecDto spec)
     {
         var main = PodOptions.MainName.Read(spec.Labels);
@@ -104,7 +104,7 @@ internal static class PodFlags
         ShareScratchOptions(spec);
     }
 
-    /// <summary>Copies a scratch volume's options to all its mounts, because the API requires them in each.</summary>
+    /// <summary>Copies a scratch (emptyDir) volume's options to each of its mounts, as the API requires.</summary>
     private static void ShareScratchOptions(ServiceSpecDto spec)
     {
         var mounts = spec.PodContainers().Select(item => item.ContainerSpec).Prepend(spec.Container())
@@ -115,7 +115,7 @@ internal static class PodFlags
                 driver.Options ??= drivers.FirstOrDefault(other => other.Options is not null)?.Options;
     }
 
-    /// <summary>A replacement keeps its position. A new init container follows the last one.</summary>
+    /// <summary>A replaced container keeps its position. A new init container follows the other ones.</summary>
     private static void AddOrReplace(List<PodContainerDto> all, PodContainerDto container)
     {
         var index = all.FindIndex(item => item.Name == container.Name);

@@ -9,15 +9,15 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Nodes;
 
 /// <summary>Decides whether a task must leave a node that is down or drained.</summary>
-/// <remarks>The tasks of global services and global jobs are pinned to their node, like DaemonSet pods. A task that
-/// uses the network or volumes of another task is a sharer of that owner task.</remarks>
+/// <remarks>The tasks of global services and global jobs are pinned to their node, like DaemonSet pods. A task depends
+/// on another task if it shares that task's network or volumes, as with <c>network_mode: service:NAME</c>.</remarks>
 public static class NodeFitness
 {
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
     public static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is not { IsDown: false };
 
-    /// <summary>The task must never run twice, and its unreachable node is not known to have fenced it.</summary>
+    /// <summary>Whether a task that must never run twice may still run, because its down node is not fenced.</summary>
     public static bool MayStillRun(StateSnapshot state, ServiceTask task)
     {
         if (PodIdentity.AwaitsNode(state, task))
@@ -27,7 +27,7 @@ public static class NodeFitness
         return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
     }
 
-    /// <summary>True if the node is lost or its drain deadline has passed. A pinned task stays on a lost one.</summary>
+    /// <summary>True if the node is lost or its drain deadline has passed. Pinned tasks stay on lost nodes.</summary>
     internal static bool MustLeave(TaskPlan plan, ServiceTask task)
     {
         if (MayStillRun(plan.State, task))
@@ -49,19 +49,19 @@ public static class NodeFitness
         var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
         if (deadline is not null && plan.IsDue(deadline.Value))
             return false;
-        if (HasProtectedOwner(state, task))
+        if (HasProtectedDependency(state, task))
             return true;
         // A down node would apply the stop when it reconnects, even if other replicas are unavailable by then.
         return IsProtectedFromDrain(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
-    /// <summary>Whether a drain needs admission to stop the task. It does if the task or a sharer has a disruption
-    /// budget or database peers, and any of these tasks is pinned to the node by its data. It also does while the task
-    /// is restoring a backup.</summary>
+    /// <summary>Whether a drain must get the approval of the <see cref="AvailabilityGate"/> to stop the task. This is
+    /// the case during a restore of its data. It is also the case if the task or its dependents have both local data
+    /// that pins them to the node, and a disruption budget or other replicas of the same database.</summary>
     public static bool IsProtectedFromDrain(StateSnapshot state, ServiceTask task)
     {
         if (VolumeLocks.RestoredBy(state, task) is not null)
-            return true; // it or a sharer is restoring a database dump
+            return true; // the task or a dependent task is restoring a database dump
         ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
         var mustStayAvailable =
             group.Any(member => AvailabilityGate.HasBudget(state, member) || HasDatabasePeers(member));
@@ -71,11 +71,11 @@ public static class NodeFitness
             state.Service(member.ServiceId) is { } service && !DatabasePeers.OthersOf(state, service).IsEmpty;
     }
 
-    /// <summary>A sharer stops together with a protected owner, unless that owner <see cref="LeavesLast"/>.</summary>
-    private static bool HasProtectedOwner(StateSnapshot state, ServiceTask task) =>
+    /// <summary>Whether the task depends on a task that is protected from the drain. The two stop together.</summary>
+    private static bool HasProtectedDependency(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.WithOwners(state, task).Skip(1) // the first is the task itself
-            .Where(owner => IsGlobal(task) || !IsGlobal(owner)) // a global owner leaves after the other tasks
-            .Any(owner => !ReservationTable.IsLeaving(owner) && IsProtectedFromDrain(state, owner));
+            .Where(dependency => IsGlobal(task) || !IsGlobal(dependency)) // global tasks stop later: see LeavesLast
+            .Any(dependency => !ReservationTable.IsLeaving(dependency) && IsProtectedFromDrain(state, dependency));
 
     /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)
@@ -98,8 +98,8 @@ public static class NodeFitness
         task.NodeId is { } id && state.Node(id) is { Spec.Availability: Availability.Drain } node
         && !VolumeDrains.KeepsTask(state, node, task);
 
-    /// <summary>Whether the task may keep running until the drain deadline, which counts from its eviction by the node
-    /// controller. State formats before <see cref="Formats.Lifecycle"/> have no such grace period.</summary>
+    /// <summary>Whether the task may keep running until the drain deadline, which counts from its eviction. Clusters
+    /// whose state format is older than <see cref="Formats.Lifecycle"/> have no such grace period.</summary>
     private static bool MayLeaveGracefully(TaskPlan plan, ServiceTask task)
     {
         if (LeavesLast(plan.State, task))

@@ -6,13 +6,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API, by applying disruption budgets and
-/// the <see cref="StopRules"/>. A task that uses the network or volumes of another task is a sharer of that owner task,
-/// and stops together with it. Pure.</summary>
+/// the <see cref="StopRules"/>. A task that shares the network or volumes of another task depends on that task, and
+/// stops together with it. Pure.</summary>
 /// <remarks>Use one instance per decision, because each admitted stop counts against the later ones. Propose
 /// <see cref="Preconditions"/> in the same transaction as the stops.</remarks>
 public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
-    /// <summary>Without this limit, each update step of a large service would write all task ids to the log.</summary>
+    /// <summary>Keeps the update steps of a large service from writing all of its task IDs to the Raft log.</summary>
     private const int MaxPreconditions = 256;
 
     private readonly StateSnapshot _state = snapshot.Unscoped;
@@ -20,9 +20,8 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>The services whose ready tasks the admitted stops rely on. The value is the <c>requiresAll</c> argument
-    /// of <see cref="RequiredTasksOf"/>.</summary>
-    private readonly Dictionary<ServiceId, bool> _requiredServices = [];
+    /// <summary>The services whose ready tasks must not change before the admitted stops are committed.</summary>
+    private readonly Dictionary<ServiceId, bool> _requiresAllTasksByService = [];
 
     private bool _waitsForRestoreOrPeer;
 
@@ -37,7 +36,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     public DateTimeOffset Now => now;
 
-    /// <summary>A rejected stop must be polled, because it depends on a restore or on another service.</summary>
+    /// <summary>Whether to retry a rejected stop on a timer, because it awaits a restore or another service.</summary>
     public bool NeedsPolling => _waitsForRestoreOrPeer || SpansServices;
 
     private bool SpansServices => _replicas.Count > 1;
@@ -46,8 +45,8 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
         && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any());
 
-    /// <param name="tasks">tasks that stop together; their sharers are added</param>
-    /// <returns>null if they may stop now</returns>
+    /// <param name="tasks">tasks that stop together; the tasks that depend on them are included automatically</param>
+    /// <returns>why the tasks must keep running; null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
         // Check for a running restore first, because it also delays the stops that ignore budgets.
@@ -60,19 +59,19 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
             return null;
         var serving = ServingTasksOf(tasks, rule);
-        if ((ExceededLimit(serving, rule) ?? PeerToWaitFor(serving, rule)) is { } reason)
+        if ((FirstViolation(serving, rule) ?? PeerWaitReason(serving, rule)) is { } reason)
             return reason;
         // A drain stops a database's primary after its standbys, so that it fails over only once.
         var drainsPrimary = serving.Any(task => task.Status.IsPrimary && NodeFitness.IsDrained(_state, task));
         return rule.PrimaryLast && drainsPrimary ? DrainOrder.ReasonToWait(serving) : null;
     }
 
-    /// <summary>Checks the budgets for a cause that may exceed them as a last resort.</summary>
+    /// <summary>Whether the stop would exceed a budget, even if its cause may do so as a last resort.</summary>
     public bool ExceedsBudget(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
         var rule = StopRules.Of(cause);
         return rule.Budget != BudgetRule.Ignored && tasks.Any(task => HasBudget(_state, task))
-            && ExceededLimit(ServingTasksOf(tasks, rule), rule) is not null;
+            && FirstViolation(ServingTasksOf(tasks, rule), rule) is not null;
     }
 
     /// <summary>Counts the tasks as stopped, unless they must wait. Issues no <see cref="StopPermit"/>.</summary>
@@ -96,16 +95,16 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
 
-    /// <summary>Requires that the ready tasks on which the admitted stops rely are unchanged. If two decisions race,
-    /// each stops a task that the other requires, so the store accepts only the first.</summary>
-    public IEnumerable<Change> Preconditions() => _requiredServices
-        .SelectMany(entry => RequiredTasksOf(entry.Key, requiresAll: entry.Value))
+    /// <summary>Optimistic concurrency checks on the ready tasks that the admitted stops rely on. If two decisions
+    /// race, each stops a task that the other one requires unchanged, so the store accepts only the first.</summary>
+    public IEnumerable<Change> Preconditions() => _requiresAllTasksByService
+        .SelectMany(pair => RequiredTasksOf(pair.Key, requiresAll: pair.Value))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
     public static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         tasks.SelectMany(task => WithSharers(state, state.SharersOf(task.Id).Values).Prepend(task));
 
-    /// <summary>The task and its transitive owners.</summary>
+    /// <summary>The task, followed by all tasks that it depends on directly or indirectly.</summary>
     public static IEnumerable<ServiceTask> WithOwners(StateSnapshot state, ServiceTask task) =>
         (task.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).OfType<ServiceTask>()
         .SelectMany(owner => WithOwners(state, owner)).Prepend(task);
@@ -124,23 +123,23 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
         ? null
         : tasks.Select(task => VolumeLocks.RestoredBy(_state, task)).FirstOrDefault(volume => volume is not null);
 
-    private string? ExceededLimit(ServiceTask[] serving, StopRule rule)
+    private string? FirstViolation(ServiceTask[] serving, StopRule rule)
     {
         var ids = serving.Select(task => task.Id).ToHashSet();
         return LimitsOf(serving, rule).Select(limit => ViolationOf(limit, serving, ids))
             .FirstOrDefault(text => text is not null);
     }
 
-    private string? ViolationOf(Limit limit, ServiceTask[] serving, HashSet<TaskId> ids)
+    private string? ViolationOf(Limit limit, ServiceTask[] serving, HashSet<TaskId> servingIds)
     {
-        var lost = SlotsLeftUnready(serving.Where(task => limit.Services.Contains(task.ServiceId)), ids);
+        var stopping = SlotsLeftUnready(serving.Where(task => limit.Services.Contains(task.ServiceId)), servingIds);
         // A slot whose task is still starting is already unavailable. Subtract it, so that it does not count twice.
         var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
-            - lost.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
-        if (lost.Length == 0 || othersDown + lost.Length <= limit.Max)
+            - stopping.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
+        if (stopping.Length == 0 || othersDown + stopping.Length <= limit.Max)
             return null;
         if (othersDown == 0)
-            return limit.AllowsOneStop ? null : $"{limit.Text}, but {Replicas(lost.Length)} would have to stop";
+            return limit.AllowsOneStop ? null : $"{limit.Text}, but {Replicas(stopping.Length)} would have to stop";
         return $"{limit.Text}, and {Replicas(othersDown)} {(othersDown == 1 ? "is" : "are")} not ready";
     }
 
@@ -152,7 +151,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     ];
 
     /// <summary>Peers are separate services that form one database cluster. They must stop one at a time.</summary>
-    private string? PeerToWaitFor(ServiceTask[] serving, StopRule rule)
+    private string? PeerWaitReason(ServiceTask[] serving, StopRule rule)
     {
         var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
         if (withPeers.Length == 0)
@@ -185,24 +184,25 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private void AddPreconditions(ServiceTask[] serving, StopRule rule)
     {
         foreach (var task in serving)
-            _requiredServices.TryAdd(task.ServiceId, false);
-        // A service's own reconciliations decide its updates and drains. They run sequentially and cannot race each
-        // other, so a large service does not need a precondition on every task.
+            _requiresAllTasksByService.TryAdd(task.ServiceId, false);
+        // The updates and drains of one service are decided sequentially by its reconciler and cannot race each other,
+        // so a large service does not need a precondition on every task.
         var isSequential = rule.StopConcurrency == StopConcurrency.Parallelism && !SpansServices;
         foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
             if (!isSequential || ReplicasOf(service).Expected <= MaxPreconditions)
-                _requiredServices[service] = true;
+                _requiresAllTasksByService[service] = true;
         foreach (var peer in serving.SelectMany(task => PeersOf(task, rule)))
-            _requiredServices[peer.Id] = true;
+            _requiresAllTasksByService[peer.Id] = true;
     }
 
     private static int ParallelismOf(Service service) =>
         (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
-    private bool MayUseLockedVolume(ServiceTask task) => (IsSharer(task) || _state.SpecOf(task).Template.HasMounts())
+    private bool MayUseLockedVolume(ServiceTask task) =>
+        (HasDependencies(task) || _state.SpecOf(task).Template.HasMounts())
         && _state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Lock is not null);
 
-    private static bool IsSharer(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
+    private static bool HasDependencies(ServiceTask task) => task.Grant is { Shared.IsEmpty: false };
 
     /// <summary>The tasks whose stop reduces availability. Unready tasks are excluded, so that an update can repair a
     /// broken service. A backup or move (OneByOne) repairs nothing, so it also counts the starting tasks.</summary>
@@ -215,10 +215,10 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     private bool IsStarting(ServiceTask task) =>
         task is { Run: 0, Status.CurrentState: TaskState.Starting } && IsNotStopping(task);
 
-    /// <summary>The task is ready, and neither it nor an owner is stopping. <c>Run: 0</c> excludes jobs.</summary>
+    /// <summary>The task is ready, and neither it nor a dependency is stopping. <c>Run: 0</c> excludes jobs.</summary>
     private bool Serves(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
-        && (IsSharer(task) ? WithOwners(_state, task).All(IsNotStopping) : IsNotStopping(task));
+        && (HasDependencies(task) ? WithOwners(_state, task).All(IsNotStopping) : IsNotStopping(task));
 
     private bool IsNotStopping(ServiceTask task) =>
         task.Suspension is null && !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);
@@ -250,8 +250,8 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
                 [service.Id], max, allowsOneStop, $"service {service.Spec.Name} has --max-unavailable {max}");
     }
 
-    /// <summary>Limits a service that has no budget. A backup or move may stop one replica at a time. While a volume
-    /// operation keeps a replica unavailable, the update parallelism limits the other stops.</summary>
+    /// <summary>The limits for a service without a disruption budget. A backup or move stops one replica at a time.
+    /// While a backup, restore or move keeps a replica down, the update parallelism limits the other stops.</summary>
     private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;

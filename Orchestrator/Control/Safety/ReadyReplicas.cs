@@ -14,7 +14,7 @@ internal sealed class ReadyReplicas
         var slots = new HashSet<TaskSlot>();
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            var isDesired = task.Desired <= TaskState.Complete; // later states mean "stop"
+            var isDesired = task.Desired <= TaskState.Complete; // the higher desired states tell the task to stop
             if (!isDesired && !IsDrainedWithData(state, task) && !IsEvictedGlobalTask(state, task))
                 continue;
             slots.Add(task.SlotKey);

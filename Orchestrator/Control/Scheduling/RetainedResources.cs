@@ -4,11 +4,9 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// Keeps the reservations and host ports of a task stopped by an update, backup, restore or volume move, until its
-/// replacement is placed. They are derived from the state, and added to the nodes' usage for one scheduling decision.
-/// A task depends on the tasks whose network or volumes it shares, as with <c>network_mode: service:NAME</c>.
-/// </summary>
+/// <summary>Keeps the reservations and host ports of a task that an update, backup, restore or volume move has stopped,
+/// until its replacement is placed. They are derived from the state, and count as node usage for one scheduling run.
+/// A task depends on the tasks whose network or volumes it shares, as with <c>network_mode: service:NAME</c>.</summary>
 internal sealed class RetainedResources
 {
     private readonly StateSnapshot _state;
@@ -51,18 +49,18 @@ internal sealed class RetainedResources
 
     /// <summary>Releases a service's retained resources so that its tasks can be placed on them. Resources that the
     /// previous call released, and that no task took, are reserved again.</summary>
-    /// <param name="isNext">whether the replacement is about to be placed</param>
+    /// <param name="isNext">selects the replacement tasks that are about to be placed</param>
     public void ReleaseFor(ServiceId service, Func<ServiceTask, bool> isNext)
     {
-        foreach (var entry in _released.Where(entry => !_placed.Contains(entry.Beneficiary.Id)))
-            SetReserved(entry, true);
+        foreach (var retained in _released.Where(item => !_placed.Contains(item.Replacement.Id)))
+            SetReserved(retained, true);
         _released.Clear();
-        foreach (var entry in _byService.GetValueOrDefault(service) ?? [])
+        foreach (var retained in _byService.GetValueOrDefault(service) ?? [])
         {
-            if (!entry.IsReserved || entry.Beneficiary.NodeId is not null || !isNext(entry.Beneficiary))
+            if (!retained.IsReserved || retained.Replacement.NodeId is not null || !isNext(retained.Replacement))
                 continue;
-            SetReserved(entry, false);
-            _released.Add(entry);
+            SetReserved(retained, false);
+            _released.Add(retained);
         }
     }
 
@@ -72,13 +70,14 @@ internal sealed class RetainedResources
             _placed.Add(task.Id);
     }
 
-    /// <summary>A stopped task still counts for its service's limit per node and its anti-affinity.</summary>
+    /// <summary>Counts the stopped tasks toward their service's per-node replica limit and anti-affinity.</summary>
     public void CountTasksIn(GroupNodes group)
     {
-        if (_byService.TryGetValue(group.Request.Service, out var all))
-            foreach (var entry in all
-                .Where(entry => entry.IsReserved && entry.Beneficiary.ServiceId == group.Request.Service))
-                group.AddClaim(entry.Node);
+        if (!_byService.TryGetValue(group.Request.Service, out var reservations))
+            return;
+        foreach (var reservation in reservations)
+            if (reservation.IsReserved && reservation.Replacement.ServiceId == group.Request.Service)
+                group.AddClaim(reservation.Node);
     }
 
     private void ReserveAll()
@@ -102,16 +101,14 @@ internal sealed class RetainedResources
         }
     }
 
-    /// <summary>
-    /// Whether the move keeps its tasks stopped. This checks the lock on the source volume as well as the phase: a dry
-    /// run of the cutover releases the lock without changing the phase, and accounts for the tasks itself.
-    /// </summary>
+    /// <summary>Whether the move keeps its tasks stopped. The phase alone does not show this: a dry run of the cutover
+    /// releases the source volume's lock without changing the phase, and counts the tasks' resources itself.</summary>
     private bool IsStoppingTasks(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeCutover && _state.VolumesOn(move.Source).Any(
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
-        && AvailabilityGate.WithOwners(_state, task).SelectMany(entry => VolumeMounts.Of(_state, entry))
+        && AvailabilityGate.WithOwners(_state, task).SelectMany(related => VolumeMounts.Of(_state, related))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
     private void Reserve(ServiceTask task, ServiceTask stopped, NodeId? id)
@@ -127,15 +124,16 @@ internal sealed class RetainedResources
                 _byService[related.ServiceId].Add(retained);
     }
 
-    private void SetReserved(Reservation entry, bool reserves)
+    private void SetReserved(Reservation reservation, bool isReserved)
     {
-        entry.IsReserved = reserves;
-        entry.Node.Usage = entry.Node.Usage.WithTask(_state.SpecOf(entry.Stopped), entry.Stopped, reserves ? +1 : -1);
-        _table.Journal.Add(entry.Node.Index);
+        var (_, stopped, node) = reservation;
+        reservation.IsReserved = isReserved;
+        node.Usage = node.Usage.WithTask(_state.SpecOf(stopped), stopped, isReserved ? +1 : -1);
+        _table.Journal.Add(node.Index); // marks the node as changed
     }
 
-    /// <param name="Beneficiary">the replacement, or the moving task itself until it has ended</param>
-    private sealed record Reservation(ServiceTask Beneficiary, ServiceTask Stopped, Candidate Node)
+    /// <param name="Replacement">the new task; during a move, the old task itself until it has ended</param>
+    private sealed record Reservation(ServiceTask Replacement, ServiceTask Stopped, Candidate Node)
     {
         public bool IsReserved { get; set; }
     }

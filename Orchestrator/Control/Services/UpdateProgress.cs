@@ -10,22 +10,17 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Derives the progress of a service's update or rollback from its tasks: which tasks must be replaced, which template
-/// a new task gets, and whether the update has failed or completed. No counters are stored. Failures are kept in the
-/// tasks' restart records, so that a new leader reaches the same result.
-/// As in Swarm, a slot is one replica's position. A task is "leaving" if it must be replaced, and its replacement is
-/// its successor. A task with <c>Run</c> above 0 belongs to a job. In a canary update, only a few slots are updated at
-/// first. The others wait until the user or an analysis of the error rates promotes the update.
-/// </summary>
+/// <summary>Derives the progress of a service's rolling update or rollback from its tasks: which tasks to replace,
+/// which template a new task gets, and whether the update has failed or completed.</summary>
+/// <remarks>No counters are stored. Failures are kept in the tasks' restart records, so that a new leader reaches the
+/// same result. As in Swarm, a slot is one replica's position. A task with <c>Run</c> above 0 belongs to a job. A
+/// canary update changes only a few slots, until the user or an analysis of the error rates promotes it.</remarks>
 internal sealed class UpdateProgress
 {
     private const string UpdateTogether = "If the services must be updated together, set their update parallelism to 0";
 
-    /// <summary>
-    /// How long a task of a new template must run before other slots follow, so that a version that crashes on start
-    /// replaces only a few tasks. With <see cref="FallbackTasks"/>, the min-ready period applies instead.
-    /// </summary>
+    /// <summary>How long the first new task must run before more slots are updated, so that a version that crashes on
+    /// start replaces only a few tasks. With <see cref="FallbackTasks"/>, minReadySeconds applies instead.</summary>
     private static readonly TimeSpan MinRunTime = TimeSpan.FromSeconds(1);
 
     private readonly TaskPlan _plan;
@@ -34,13 +29,13 @@ internal sealed class UpdateProgress
     private readonly UpToDate _upToDate;
     private readonly Lazy<Dictionary<TaskSlot, ServiceTask>> _stoppingBySlot;
 
-    /// <summary>The update waits for a job or for a node, and tasks keep their templates meanwhile.</summary>
-    private readonly bool _isOnHold;
+    /// <summary>The update waits for a job or for an eligible node. Tasks keep their templates meanwhile.</summary>
+    private readonly bool _isBlocked;
 
     /// <summary>Why a global service's update waits: no node meets its new constraints. Otherwise null.</summary>
     private readonly string? _noNodeReason;
 
-    private readonly Dictionary<TaskId, bool> _misplaced = []; // caches IsMisplaced
+    private readonly Dictionary<TaskId, bool> _violatesConstraintsCache = [];
 
     /// <summary>The canary tasks under analysis before this reconciliation; null without an analysis.</summary>
     private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
@@ -70,10 +65,10 @@ internal sealed class UpdateProgress
         Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
         if (Policy.FailureAction != FailureAction.Continue)
             _noNodeReason = GlobalTasks.ReasonToHoldUpdate(plan.State, service);
-        _isOnHold = _noNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
+        _isBlocked = _noNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
         _fallbacks = FallbackTasks.Of(plan, service, Parallelism);
-        if (_startedAt is { } began && RolloutRetries.AppliesTo(service))
-            _retries = new RolloutRetries(plan, service, began, Monitor);
+        if (_startedAt is { } startedAt && RolloutRetries.AppliesTo(service))
+            _retries = new RolloutRetries(plan, service, startedAt, MonitorPeriod);
         if (_retries is { IsRetrying: true })
             _slotsDuringRetry = [.. UpdatedSlots().Select(task => task.SlotKey)];
         if (!CanaryAnalysis.Applies(service))
@@ -86,15 +81,15 @@ internal sealed class UpdateProgress
 
     public int Parallelism => Policy.Parallelism is 0 or > int.MaxValue ? int.MaxValue : (int)Policy.Parallelism;
 
-    private TimeSpan Monitor => Policy.Monitor ?? Defaults.UpdateMonitor;
+    private TimeSpan MonitorPeriod => Policy.Monitor ?? Defaults.UpdateMonitor;
 
     private TimeSpan Deadline => ServiceOptions.UpdateDeadline.Of(_service.Spec);
 
-    private bool IsWaiting => _isOnHold || _slotsDuringRetry is not null; // for a job, a node or a retried slot
+    private bool IsBlockedOrRetrying => _isBlocked || _slotsDuringRetry is not null;
 
     private bool HasNewTemplate(ServiceTask task) => task.Revision == _service.TemplateRevision;
 
-    /// <summary>The task is desired to run, but must be replaced: with the new template, or on another node.</summary>
+    /// <summary>Whether the task must be replaced, either with the new template or on another node.</summary>
     public bool IsLeaving(ServiceTask task) => CauseOf(task) is not null;
 
     /// <returns>null unless the task <see cref="IsLeaving"/></returns>
@@ -104,26 +99,26 @@ internal sealed class UpdateProgress
             return StopCause.Update;
         if (task is { Run: 0, Eviction.IsDrain: true })
             return StopCause.Drain;
-        if (IsMisplaced(task))
+        if (ViolatesConstraints(task))
             return StopCause.Constraints;
         return task is { Run: 0, Eviction.IsGraceful: true } ? StopCause.Rebalancing : null;
     }
 
-    private bool IsMisplaced(ServiceTask task)
+    private bool ViolatesConstraints(ServiceTask task)
     {
         if (task is not { Run: 0, PinnedNode: null, Status.State: TaskState.Running }
             || _plan.State.SpecOf(task).Template.Placement is not { Constraints.IsEmpty: false })
             return false;
-        if (!_misplaced.TryGetValue(task.Id, out var isMisplaced))
-            _misplaced[task.Id] = isMisplaced = UnfitTasks.UnmetConstraint(_plan.State, task) is not null
+        if (!_violatesConstraintsCache.TryGetValue(task.Id, out var violates))
+            _violatesConstraintsCache[task.Id] = violates = UnfitTasks.UnmetConstraint(_plan.State, task) is not null
                 && !UnfitTasks.IsKeptByBudget(_plan.State, task);
-        return isMisplaced;
+        return violates;
     }
 
     /// <summary>Whether the task has an old template, and the update may replace it now.</summary>
     public bool IsOutdated(ServiceTask task)
     {
-        var isHalted = _status is { IsPaused: true } || _isOnHold;
+        var isHalted = _status is { IsPaused: true } || _isBlocked;
         if (task.Run != 0 || isHalted || _upToDate.Includes(task))
             return false;
         return !IsNodeBlocked(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
@@ -132,19 +127,17 @@ internal sealed class UpdateProgress
     /// <summary>While a failed task is retried, the slots that have no new task yet keep their old template.</summary>
     private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.SlotKey) == false;
 
-    /// <summary>Whether the old task must keep serving, because its successor has not proved stable yet.</summary>
+    /// <summary>Whether the old task must keep serving, because its replacement has not proved stable yet.</summary>
     public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
         (_fallbacks is not null || _retries?.MustStabilize(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
-    /// <summary>The old task is still restarted if it ends, because its successor may be retried for minutes.</summary>
+    /// <summary>Whether to restart the old task if it ends, because retrying the new one can take minutes.</summary>
     public bool RestartsDuringRetry(ServiceTask old, ServiceTask successor) =>
         _slotsDuringRetry is not null && AwaitsStability(old, successor);
 
-    /// <summary>
-    /// Whether the task keeps its old template until the canary analysis ends, which can take hours. Meanwhile it is
-    /// restarted and rescheduled as during a paused update. It does not wait if the canary in its slot is
-    /// unschedulable, because the canary may need its resources.
-    /// </summary>
+    /// <summary>Whether the task keeps its old template until the canary analysis ends, which can take hours. Meanwhile
+    /// the task is restarted and rescheduled as during a paused update. If the canary in its slot is unschedulable,
+    /// the task is replaced anyway, because the canary may need its resources.</summary>
     private bool AwaitsAnalysis(ServiceTask task)
     {
         if (_canaries is null || !_canaries.Contains(task.SlotKey))
@@ -152,7 +145,7 @@ internal sealed class UpdateProgress
         return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsUnschedulable);
     }
 
-    /// <summary>The current replacements of the leaving tasks, keyed by <see cref="SlotOf"/>.</summary>
+    /// <summary>The new task of each slot, which replaces the old one. The key is <see cref="SlotOf"/>.</summary>
     public Dictionary<TaskSlot, ServiceTask> Successors()
     {
         var successors = new Dictionary<TaskSlot, ServiceTask>();
@@ -166,14 +159,14 @@ internal sealed class UpdateProgress
     public bool IsSingleWriter(ServiceTask task) =>
         WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
 
-    public bool StopsFirst(ServiceTask leaving)
+    public bool StopsFirst(ServiceTask oldTask)
     {
-        if (ExclusiveServices.IsOnePerSlot(_service.Spec) || ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(leaving))
-            || IsSingleWriter(leaving))
+        if (ExclusiveServices.IsOnePerSlot(_service.Spec) || ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(oldTask))
+            || IsSingleWriter(oldTask))
             return true;
-        if (StaysBesideCanary(leaving))
+        if (StaysBesideCanary(oldTask))
             return false;
-        var order = Policy.Order ?? (IsOutdated(leaving) ? DefaultUpdateOrder : UpdateOrder.StartFirst);
+        var order = Policy.Order ?? (IsOutdated(oldTask) ? DefaultUpdateOrder : UpdateOrder.StartFirst);
         return order == UpdateOrder.StopFirst;
     }
 
@@ -181,20 +174,18 @@ internal sealed class UpdateProgress
     private UpdateOrder DefaultUpdateOrder => DefaultOrder.Of(
         _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.ServedSpec(_plan.State, _service));
 
-    /// <summary>Whether the old task runs beside its slot's canary until the promotion, as a single replica must (see
-    /// <see cref="KeepsOldTasks"/>). It serves the requests that the canary does not get, and is the baseline of the
-    /// analysis, even if the service is scaled up meanwhile.</summary>
+    /// <summary>Whether the old task keeps running beside its slot's canary until the promotion. This applies if every
+    /// slot gets a canary, as with a single replica. The old task serves the requests that the canary does not get, and
+    /// is the baseline of the analysis, even if the service is scaled up meanwhile.</summary>
     public bool StaysBesideCanary(ServiceTask task) =>
-        task.Eviction is null && CanRunBesideCanary(task) && !IsMisplaced(task);
+        task.Eviction is null && CanRunBesideCanary(task) && !ViolatesConstraints(task);
 
     private bool CanRunBesideCanary(ServiceTask task) =>
         KeepsOldTasks && !_upToDate.RunsTemplate(task) && !IsSingleWriter(task)
         && !ExclusiveServices.IsOnePerSlot(_plan.State.SpecOf(task));
 
-    /// <summary>
-    /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
-    /// negative slot number of its own, so that neither counts as the other's replacement.
-    /// </summary>
+    /// <summary>The in-memory key that matches a task with its replacement. A canary that runs beside an old task gets
+    /// a negative slot number, so that neither task counts as the other's replacement.</summary>
     public TaskSlot SlotOf(ServiceTask task)
     {
         // After the update has failed, a canary counts only while it runs and is not being evicted.
@@ -205,7 +196,7 @@ internal sealed class UpdateProgress
         return isBesideOldTask ? task.SlotKey with { Number = ~task.Slot } : task.SlotKey;
     }
 
-    /// <summary>Whether scaling down should keep this pre-update task, as the new template is still unproven.</summary>
+    /// <summary>Whether scaling down should keep this old task, because the new template is still unproven.</summary>
     public bool IsKnownGood(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
         && (MinReadyPeriods.AppliesTo(_service.Spec)
@@ -216,7 +207,7 @@ internal sealed class UpdateProgress
         && CanarySplit.IsRequested(_service.Spec) && !ExclusiveServices.IsOnePerSlot(_service.Spec)
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
-    /// <summary>The template revision for a task's replacement, or for a new slot (null).</summary>
+    /// <summary>The template revision for a task's replacement, or for a new slot if no task is given.</summary>
     public ulong TemplateFor(ServiceTask? replaced)
     {
         if (replaced is null)
@@ -233,25 +224,26 @@ internal sealed class UpdateProgress
     private ulong TemplateOfNewSlot()
     {
         var isPausedOrCanary = _status is { State: UpdateState.Paused } or { State: UpdateState.Updating, Canary: > 0 };
-        return _status?.From is { } previous && (IsWaiting || isPausedOrCanary) ? previous : _service.TemplateRevision;
+        var usesPrevious = IsBlockedOrRetrying || isPausedOrCanary;
+        return usesPrevious && _status?.From is { } previous ? previous : _service.TemplateRevision;
     }
 
     /// <summary>A slot keeps its template while the update waits, is paused or tests canaries. The exception is a
     /// failed slot of a paused update, which returns to the previous template.</summary>
     private ulong TemplateOfReplacement(ServiceTask replaced) => _status switch
     {
-        { From: not null } when IsWaiting => replaced.Revision,
+        { From: not null } when IsBlockedOrRetrying => replaced.Revision,
         { State: UpdateState.Paused, From: { } previous } when IsFailedUpdateTask(replaced) => previous,
         { IsPaused: true } or { State: UpdateState.Updating, Canary: > 0 } => replaced.Revision,
         _ => _service.TemplateRevision,
     };
 
-    /// <summary>In Kubernetes' terms, a crash or a backup restarts a pod. Eviction or node loss deletes it.</summary>
+    /// <summary>A crash or backup counts as a Kubernetes pod restart; eviction or node loss as a deletion.</summary>
     private static bool IsRestartOfPod(ServiceTask task) => VolumeLocks.EvictedByLock(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
-    public ulong TemplateOfSuccessor(ServiceTask leaving) =>
-        IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
+    public ulong TemplateOfSuccessor(ServiceTask oldTask) =>
+        IsOutdated(oldTask) ? _service.TemplateRevision : TemplateFor(oldTask);
 
     /// <summary>Whether the task waits for lower slots, as in a StatefulSet. The update must not wait for it.</summary>
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
@@ -275,7 +267,7 @@ internal sealed class UpdateProgress
 
     /// <summary>Also true if the minimum does not apply: outside an update, or with a shorter monitor period.</summary>
     private bool HasMetMinRunTime => _hasMetMinRunTime ??= _status is not { State: UpdateState.Updating }
-        || Monitor < MinRunTime || _plan.Active.Any(HasServedMinRunTime);
+        || MonitorPeriod < MinRunTime || _plan.Active.Any(HasServedMinRunTime);
 
     private bool HasServedMinRunTime(ServiceTask task) => IsCreatedInUpdate(task) && HasNewTemplate(task)
         && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
@@ -291,8 +283,8 @@ internal sealed class UpdateProgress
 
     /// <summary>The task is pinned to a node that accepts no task of the new template.</summary>
     private bool IsNodeBlocked(ServiceTask task) => NodeFitness.IsNodeBlocked(_plan.State, task)
-        || (task.PinnedNode is { } only
-            && PlacementFit.RejectionOf(_plan.State.Node(only)!, _service.Spec) is not null);
+        || (task.PinnedNode is { } nodeId
+            && PlacementFit.RejectionOf(_plan.State.Node(nodeId)!, _service.Spec) is not null);
 
     /// <summary>When this task, or an earlier task of the update in its slot, failed; null if none did.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
@@ -325,7 +317,7 @@ internal sealed class UpdateProgress
         return [SetStatus(paused with { State = UpdateState.Paused, HasFailed = true })];
     }
 
-    /// <returns>null unless the update failed. Placement is checked first, as it also causes task failures.</returns>
+    /// <returns>why the update failed, or null. Placement is checked first, because it also fails tasks.</returns>
     private string? FailureReason() => PlacementFailure() ?? TaskFailure() ?? PeerFailure();
 
     private string? PlacementFailure()
@@ -351,12 +343,16 @@ internal sealed class UpdateProgress
             + (mayNeedPeers ? $". {UpdateTogether}" : "");
     }
 
-    /// <summary>An update broke another member of the same database, and would probably break this one too.</summary>
-    private string? PeerFailure() => _status!.State == UpdateState.Updating && Policy.Parallelism > 0
-        && PeerOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value) is { } peer
-        && _plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task))
-            ? $"due to failure of the update of {peer.Spec.Name}, which has the same image. {UpdateTogether}"
-            : null;
+    /// <summary>Fails the update if it has already broken another service of the same database cluster.</summary>
+    private string? PeerFailure()
+    {
+        if (_status!.State != UpdateState.Updating || Policy.Parallelism == 0)
+            return null;
+        var brokenPeer = PeerOutages.BrokenByUpdate(_plan.State, _service, _startedAt!.Value);
+        if (brokenPeer is null || !_plan.Active.Any(task => task.Status.IsServing && !_upToDate.Includes(task)))
+            return null;
+        return $"due to failure of the update of {brokenPeer.Spec.Name}, which has the same image. {UpdateTogether}";
+    }
 
     /// <summary>Whether the new task is unschedulable, and the old task that it replaces has ended. The replica then
     /// stays down unless the update is marked as failed, which restores the old template.</summary>
@@ -389,7 +385,7 @@ internal sealed class UpdateProgress
             return false;
         var canaries = UpdatedSlots();
         return canaries.Count >= CanaryCount && canaries.All(
-            task => task.Status.IsServing && task.RunningSince + Monitor is { } monitorEnd && _plan.IsDue(monitorEnd));
+            task => task.Status.IsServing && task.RunningSince + MonitorPeriod is { } end && _plan.IsDue(end));
     }
 
     private int CanaryCount => KeepsOldTasks ? Math.Min(SlotCount, _status!.Canary) : _status!.Canary;
@@ -411,7 +407,7 @@ internal sealed class UpdateProgress
         var failed = FailedTasks();
         if (HasUnfinishedSlot(failed))
             return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
-        var monitorEnd = _plan.Active.Where(IsCreatedInUpdate).Max(task => task.RunningSince) + Monitor;
+        var monitorEnd = _plan.Active.Where(IsCreatedInUpdate).Max(task => task.RunningSince) + MonitorPeriod;
         if (monitorEnd is { } until && !_plan.IsDue(until))
             return null;
         return SetStatus(Completed(_status, failed, isUnverified) with
@@ -463,21 +459,21 @@ internal sealed class UpdateProgress
         GlobalTasks.ExclusionOf(_plan.State, task, _service.Spec) is not null
         && PlacementFit.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
 
-    private bool IsCreatedInUpdate(ServiceTask task) => _startedAt is { } began && task.Meta.CreatedAt >= began;
+    private bool IsCreatedInUpdate(ServiceTask task) => _startedAt is { } startedAt && task.Meta.CreatedAt >= startedAt;
 
     /// <summary>The task ended or restarted within the monitor period, or missed the deadline to be ready.</summary>
     private bool CountsAsUpdateFailure(ServiceTask task)
     {
         if (task.Status.IsServing || task.Status.State == TaskState.Orphaned)
             return false;
-        var hasOutlastedMonitor = !task.Status.AwaitsMinReady && task.Meta.UpdatedAt - task.RunningSince >= Monitor;
+        var outlastedMonitor = !task.Status.AwaitsMinReady && task.Meta.UpdatedAt - task.RunningSince >= MonitorPeriod;
         // A pod that restarts in place never reaches a terminal state, so its restart counts as the failure.
-        if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
+        if (task is { Status.Restarts: > 0, Suspension: null } && !outlastedMonitor)
             return true;
         if (!task.Status.State.IsTerminal())
             return HasMissedDeadline(task);
         var hasFinallyCompleted = task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task);
-        return TaskEnds.CountsAsFailure(task) && !hasOutlastedMonitor && !hasFinallyCompleted;
+        return TaskEnds.CountsAsFailure(task) && !outlastedMonitor && !hasFinallyCompleted;
     }
 
     private bool HasMissedDeadline(ServiceTask task)

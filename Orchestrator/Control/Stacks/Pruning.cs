@@ -8,11 +8,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>
-/// Removes the objects that a stack's files no longer define, like <c>docker stack deploy --prune</c>. Old tasks may
-/// need them during an update or after a failed one, so pruning waits until the deployed services are ready. Pure.
-/// </summary>
-/// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
+/// <summary>Removes the objects that a stack no longer defines, like <c>docker stack deploy --prune</c>.</summary>
+/// <remarks>Old tasks may need these objects during an update or after a failed one, so pruning waits until the
+/// deployed services are ready. Every state parameter is scoped to the stack's namespace. Pure.</remarks>
 public static class Pruning
 {
     /// <summary>Pruning waits if the last deployment did not succeed, a job runs, or a kept service changes.</summary>
@@ -24,7 +22,7 @@ public static class Pruning
         || services.Select(after.ServiceNamed).OfType<Service>().Any(service =>
             HasChanged(before, service) || service.UpdateStatus is { IsInProgress: true } or { IsPaused: true });
 
-    /// <summary>Whether a pruned service must go now, because another one takes over its data or host port.</summary>
+    /// <summary>Whether a service must be pruned now, because another one takes over its data or host port.</summary>
     public static bool MustRemoveAtOnce(StateSnapshot before, StateSnapshot after, Service pruned) =>
         after.Services.Values.Where(next => HasChanged(before, next))
             .Any(next => TakesOver(pruned.Spec, before.Service(next.Id)?.Spec, next.Spec));

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>The events of volume moves. Every version must derive the same events from a log entry.</summary>
+/// <summary>Emits the events of volume moves. All versions must derive the same events from a Raft log entry.</summary>
 internal static class VolumeMoveEvents
 {
     public static EventRule Rule { get; } = new(["start", "retry", "switch", "complete", "fail", "cancel"], Emit);
@@ -13,7 +13,7 @@ internal static class VolumeMoveEvents
         var action = move.Phase switch
         {
             VolumeMovePhase.Preparing => old is null ? "start" : "retry",
-            VolumeMovePhase.Starting => "switch",
+            VolumeMovePhase.Starting => "switch", // the cutover to the target node
             VolumeMovePhase.Completed => "complete",
             VolumeMovePhase.Failed => "fail",
             VolumeMovePhase.Cancelled => "cancel",

@@ -3,26 +3,26 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Restores a database dump into a new copy of a volume. A copy is the volume's data on one node. Only a
-/// running database can load a dump, so the cutover to the new, empty copy happens before the load. Pure.</summary>
+/// <summary>Restores a database dump into a new, empty copy of a volume on a node. Only a running database can load a
+/// dump, so the cutover to the new copy happens before the load. Pure.</summary>
 /// <remarks>During the load, both copies are locked, and the tasks on the new copy are isolated from traffic. The
-/// earlier copy is stale: it is kept, but not mounted. A copy's generation is a timestamp that identifies the newest
-/// copy. Nodes store it beside the data, except during a load.</remarks>
+/// earlier copy is stale: it is kept for a rollback, but not mounted. Generation numbers identify the newest copy.
+/// Nodes store them beside the data, except during a load.</remarks>
 public static class DumpLoads
 {
-    /// <summary>Performs the cutover, including the replicas' bindings (slots). The earlier copy keeps its generation,
-    /// so that a failed load does not make it look newer.</summary>
-    /// <param name="target">from <see cref="VolumeCutover.Begin"/></param>
-    /// <param name="earlier">null if the volume has no copy yet</param>
-    /// <param name="isCreated">false if the first task creates the target in the engine</param>
+    /// <summary>Moves the replicas to the new copy. The earlier copy keeps its generation, so that it does not look
+    /// newer after a failed load.</summary>
+    /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
+    /// <param name="earlier">the copy to replace; null if the volume has no copy yet</param>
+    /// <param name="isCreated">false if the Docker volume does not exist yet, so that the first task creates it</param>
     internal static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
     {
-        var hold = target.Lock! with { IsLoading = true };
+        var volumeLock = target.Lock! with { IsLoading = true };
         var loading = VolumeCutover.Complete(draft, target, earlier is null ? [] : [earlier]);
-        draft.Put(loading with { Lock = hold, IsCreated = isCreated, IsLabelled = isCreated });
+        draft.Put(loading with { Lock = volumeLock, IsCreated = isCreated, IsLabelled = isCreated });
         if (earlier is not null)
             draft.PutKeepingGeneration(
-                earlier with { IsStale = true, Slots = [], Lock = hold, StoredGeneration = earlier.Generation });
+                earlier with { IsStale = true, Slots = [], Lock = volumeLock, StoredGeneration = earlier.Generation });
     }
 
     /// <summary>Makes the cutover final, and ends the isolation of the tasks that wait for no other dump.</summary>
@@ -36,7 +36,7 @@ public static class DumpLoads
         return EndIsolation(state, loaded, now);
     }
 
-    /// <summary>Rolls back to the earlier copy and deletes the new one, whose tasks stay isolated and stop.</summary>
+    /// <summary>Rolls back to the earlier copy, deletes the new one, and evicts its still isolated tasks.</summary>
     /// <returns>changes to commit in one transaction with the volume changes in the draft</returns>
     internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
     {
@@ -46,8 +46,8 @@ public static class DumpLoads
         return EvictIsolated(state, [loading], now);
     }
 
-    /// <summary>Undoes unfinished loads after the cluster state was restored from a backup. Both copies get the lowest
-    /// generation, so that the nodes' reports select the new copy again if its load has succeeded since.</summary>
+    /// <summary>Rolls back unfinished loads after the cluster state was restored from a backup. A load may have
+    /// succeeded since, so both copies get the lowest generation, which lets the nodes' reports decide.</summary>
     public static IEnumerable<Change> UndoUnfinished(StateSnapshot state)
     {
         var loading = state.Volumes.Values.Where(IsLoading).ToArray();
@@ -68,8 +68,8 @@ public static class DumpLoads
 
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Lock.IsLoading: true };
 
-    /// <summary>Whether the task runs without its host ports while it is isolated. This is possible only for a
-    /// container, because a host process binds its ports itself.</summary>
+    /// <summary>Whether the task's host ports are unpublished while it is isolated. This is possible only for a
+    /// container, because a task that runs as a host process binds its ports itself.</summary>
     public static bool HasWithheldPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
         && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
@@ -77,8 +77,8 @@ public static class DumpLoads
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
         VolumeLocks.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.KeepsSlot(task));
 
-    /// <summary>Isolation only stops traffic, so jobs, read-only users and dependent services must wait.</summary>
-    /// <returns>the copy whose load the task waits for, or null</returns>
+    /// <summary>Jobs, read-only users and dependent services must not start during a load, as isolation only blocks
+    /// traffic. Returns the loading copy that the task must wait for, or null.</summary>
     internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeDraft draft, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
@@ -102,12 +102,12 @@ public static class DumpLoads
     public static bool IsWritable(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
-    /// <summary>A task that started without its host ports is replaced in order to get them.</summary>
+    /// <summary>Lets the tasks receive traffic. A task that started without its host ports is replaced.</summary>
     private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
-        // These version checks serialize concurrent loads, so that neither leaves ending the isolation to the other.
+        // Without these version checks, two loads that finish concurrently would both leave a shared task isolated.
         foreach (var other in others)
             yield return Change.Require(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);

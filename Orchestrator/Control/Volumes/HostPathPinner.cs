@@ -5,13 +5,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Pins the services of one deployment to the nodes that have their relative bind mounts, like a required node
-/// affinity. Services that share data form a group. A service keeps its stored pin if possible. Otherwise it is pinned
-/// to the first eligible node that has its own data or its group's data, or else to a newly chosen node. A pin is
-/// tentative until a task has run on the node or a user has chosen the node. Pure; use one instance per
-/// decision.</summary>
+/// <summary>Pins the services of one deployment to the nodes that have the files of their relative bind mounts, like a
+/// required node affinity. Services that share data form a group. A service keeps its stored pin if possible. Otherwise
+/// it gets the first eligible node with its own or its group's data, or else a newly chosen node. A pin is unconfirmed
+/// until a task has run on the node or a user has chosen the node. Pure; use one instance per decision.</summary>
 /// <param name="state">the view of the stack's namespace</param>
-/// <param name="origin">the node that has the project folder, or is most likely to have it</param>
+/// <param name="origin">the node that has the Compose project's folder, or is most likely to have it</param>
 /// <param name="isLocal">the client runs on that node, so the folder is known to be there</param>
 public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
 {
@@ -31,7 +30,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             || HostPathPins.Of(state, spec) is not null)
             return [];
         var service = new ServicePaths(spec, HostPathPins.HostPathsOf(spec));
-        var pin = HostPathPins.RecordsIn(state, spec.Namespace).Select(row => row.Pin!).FirstOrDefault(
+        var pin = HostPathPins.RecordsIn(state, spec.Namespace).Select(record => record.Pin!).FirstOrDefault(
             item => item.IsConfirmed && item.Paths.Any(service.Overlaps) && MayRunOn(item, service, state));
         if (pin is null || service.AllowsFailover || service.NeedsSeveralNodes)
             return [];
@@ -47,8 +46,8 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         {
             var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
-            foreach (var service in unpinned.OrderBy(one => one.Paths.IsEmpty)
-                .ThenBy(one => EligibleNodesOriginFirst([one]).Count))
+            foreach (var service in unpinned.OrderBy(item => item.Paths.IsEmpty)
+                .ThenBy(item => EligibleNodesOriginFirst([item]).Count))
                 ChoosePin(service, group);
         }
         return PlacementRecords.Changes(state, _records.Values, now);
@@ -56,14 +55,14 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     private void WarnOfUnpinnable(IEnumerable<ServicePaths> services)
     {
-        foreach (var service in services.Where(one => state.Nodes.Count > 1 && IsNew(one)))
+        foreach (var service in services.Where(item => state.Nodes.Count > 1 && IsNew(item)))
             Warnings.Add($"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
                 + "each node needs its own copy. For a file, use a config instead");
     }
 
     private bool IsNew(ServicePaths service) => state.ServiceNamed(service.Spec.Name) is null;
 
-    /// <summary>Also true if the pin's node was removed. The service then waits for its data.</summary>
+    /// <summary>Whether the pin's node suits the service. True for a removed node: the service then waits.</summary>
     private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
         state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, service.Spec);
 
@@ -74,8 +73,8 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             return false;
         var exists = !IsNew(service);
         var hasSamePath = pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(p => p.Name == old.Name));
-        // A confirmed pin also applies to a recreated service with the same paths. A tentative pin is kept only if the
-        // service exists and its spec still allows the node.
+        // A confirmed pin also applies to a recreated service with the same paths. An unconfirmed pin is kept only if
+        // the service exists and its spec still allows the node.
         var isKept = pin.IsConfirmed ? exists || hasSamePath : exists && MayRunOn(pin, service, state);
         if (!isKept)
             return false;
@@ -84,7 +83,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         return true;
     }
 
-    /// <summary>The service already runs without a pin, so its data may be on any node.</summary>
+    /// <summary>Whether the service already runs without a pin. It gets none, as its data may be on any node.</summary>
     private bool StaysUnpinned(ServicePaths service)
     {
         if (UnpinnedDataNodesOf(service.Spec).Skip(1).Any())
@@ -111,34 +110,34 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         // A service that no longer mounts any path keeps its confirmed pin, in case it mounts the paths again.
         if (service.Paths.IsEmpty && HostPathPins.StoredFor(state, service.Spec) is { IsConfirmed: true })
             return;
-        var atOrigin = PinTo(origin) with { Paths = service.Paths };
+        var originPin = PinTo(origin) with { Paths = service.Paths };
         // Services that share written data with this one come before those that only read the same paths.
-        var sharers = RecordsWithSamePaths(service).OrderBy(row => !HostPathPins.ShareData(atOrigin, row.Pin!))
-            .ToList();
+        var samePathRecords = RecordsWithSamePaths(service)
+            .OrderBy(record => !HostPathPins.ShareData(originPin, record.Pin!)).ToList();
         var withOwnData = NodesWithDataOf(service).Select(PinTo);
-        var withSamePaths = sharers.Select(row => row.Pin!);
+        var withSamePaths = samePathRecords.Select(record => record.Pin!);
         var ofGroup = group.Select(other => _records.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>();
         var withGroupData = group.SelectMany(NodesWithDataOf).Select(PinTo);
         var candidates = withOwnData.Concat(withSamePaths).Concat(ofGroup).Concat(withGroupData); // best first
         var pin = candidates.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
         RecordPin(service, pin with { Paths = service.Paths });
         if (!service.Paths.IsEmpty)
-            AddWarnings(service, pin, sharers.FindAll(row => HostPathPins.ShareData(atOrigin, row.Pin!)));
+            AddWarnings(service, pin, samePathRecords.FindAll(other => HostPathPins.ShareData(originPin, other.Pin!)));
     }
 
-    /// <summary>New records override stored ones. The tentative pins of removed services are ignored.</summary>
+    /// <summary>This deployment's records override stored ones. Skips removed services' unconfirmed pins.</summary>
     private IEnumerable<PlacementRecord> RecordsWithSamePaths(ServicePaths service)
     {
         var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
-            .Where(row => row.Pin!.IsConfirmed || state.ServiceNamed(row.DisplayName) is not null);
-        return _records.Values.UnionBy(stored, row => row.Key)
-            .Where(row => row.Key != service.Key && row.Pin!.Paths.Any(service.Overlaps));
+            .Where(record => record.Pin!.IsConfirmed || state.ServiceNamed(record.DisplayName) is not null);
+        return _records.Values.UnionBy(stored, record => record.Key)
+            .Where(record => record.Key != service.Key && record.Pin!.Paths.Any(service.Overlaps));
     }
 
-    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharers)
+    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharingData)
     {
         var (name, source) = (service.Spec.Name, service.Paths[0].Source);
-        if (sharers.Find(row => row.Pin!.NodeId != pin.NodeId) is { } peer)
+        if (sharingData.Find(record => record.Pin!.NodeId != pin.NodeId) is { } peer)
             Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {pin.Hostname} and {peer.Pin!.Hostname}: they will not see each other's files");
         foreach (var nodes in service.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
@@ -179,16 +178,16 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     ];
 
     private IEnumerable<Node> NodesWithDataOf(ServicePaths service) => service.LocalVolumeNames
-        .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
-        .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(UnpinnedDataNodesOf(service.Spec));
+        .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(pair => pair.Value.IsBound)
+        .Select(pair => state.Node(pair.Value.NodeId)).OfType<Node>().Concat(UnpinnedDataNodesOf(service.Spec));
 
     /// <summary>The nodes where tasks of this service name have written to unpinned host paths.</summary>
     private IEnumerable<Node> UnpinnedDataNodesOf(ServiceSpec spec)
     {
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));
-        return writes && PlacementRecords.RowOf(state, spec, now) is { Pin: not { IsConfirmed: true } } row
-            ? row.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
+        return writes && PlacementRecords.RowOf(state, spec, now) is { Pin: not { IsConfirmed: true } } record
+            ? record.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
             : [];
     }
 

@@ -34,11 +34,11 @@ public static class HostPathPins
     public static IEnumerable<PlacementRecord> RecordsIn(StateSnapshot state, string ns) =>
         state.Placements.Values.Where(record => record.Pin is { Paths.IsEmpty: false } && record.Namespace == ns);
 
-    /// <summary>Extends the first records with all on the same node that transitively share writable paths.</summary>
+    /// <summary>The initial records, plus all that transitively share writable paths with them on a node.</summary>
     public static List<PlacementRecord> WithRecordsSharingData(
-        IEnumerable<PlacementRecord> first, IEnumerable<PlacementRecord> all)
+        IEnumerable<PlacementRecord> initial, IEnumerable<PlacementRecord> all)
     {
-        var group = first.ToList();
+        var group = initial.ToList();
         var others = all.ExceptBy(group.Select(record => record.Key), record => record.Key).ToList();
         for (var at = 0; at < group.Count; at++)
         {
@@ -101,7 +101,7 @@ public static class HostPathPins
             changed.TryGetValue(stored.Key, out var pending) ? pending : stored;
     }
 
-    /// <summary>Services that share data move together, or not at all.</summary>
+    /// <summary>Re-pins services that share data to the next node, but only if all of them may move there.</summary>
     private static void MovePins(
         List<PlacementRecord> group, NodeId previous, Node next, IDictionary<string, PlacementRecord> changed)
     {

@@ -11,7 +11,7 @@ internal static class NodeVolumes
     {
         if (await run.Api.CheckNodeRemovalAsync(run.Address, node, ct) is { } data)
             return data;
-        // Managers before 0.5 only list their volumes.
+        // Managers before version 0.5 lack that endpoint, so derive the result from the node's copies of volumes.
         List<string> volumes = [];
         foreach (var view in await NamespaceView.AllAsync(run, ct))
             volumes.AddRange(
@@ -27,15 +27,16 @@ internal static class NodeVolumes
     }
 
     public static Task<string> DrainWarningsAsync(Invocation run, string node, CancellationToken ct) =>
-        DescribeAsync(run, node, (view, name, copy) => copy.Slots.Count > 0 ? Warning(view, name, copy) : "", ct);
+        CollectWarningsAsync(
+            run, node, (view, name, copy) => copy.Slots.Count > 0 ? DrainWarning(view, name, copy) : "", ct);
 
-    /// <summary>For a drain that also moves the volumes.</summary>
+    /// <summary>The warnings for a drain that also moves the volumes.</summary>
     public static Task<string> MoveWarningsAsync(Invocation run, string node, CancellationToken ct) =>
-        DescribeAsync(run, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
+        CollectWarningsAsync(run, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
 
-    /// <summary>For a drain with an explicit deadline, which overrides every reason to keep a task running.</summary>
+    /// <summary>The warnings for a drain with an explicit deadline, at which every task is stopped.</summary>
     public static Task<string> DeadlineWarningsAsync(Invocation run, string node, CancellationToken ct) =>
-        DescribeAsync(run, node, DeadlineWarning, ct);
+        CollectWarningsAsync(run, node, DeadlineWarning, ct);
 
     private static string DeadlineWarning(NamespaceView view, string name, VolumeCopyDto copy) =>
         copy is { Operation: VolumeCopyDto.Restoring, State: not (VolumeCopyDto.Stale or VolumeCopyDto.Incomplete) }
@@ -43,7 +44,7 @@ internal static class NodeVolumes
                 + "deadline, the restore fails and may leave partial data.\n"
             : "";
 
-    private static async Task<string> DescribeAsync(
+    private static async Task<string> CollectWarningsAsync(
         Invocation run, string node, Func<NamespaceView, string, VolumeCopyDto, string> describe, CancellationToken ct)
     {
         try
@@ -60,7 +61,7 @@ internal static class NodeVolumes
         }
     }
 
-    private static string Warning(NamespaceView view, string name, VolumeCopyDto copy)
+    private static string DrainWarning(NamespaceView view, string name, VolumeCopyDto copy)
     {
         var text = $"Warning: volume {view.Qualify(name)} stays on node {copy.Node}.";
         var waiting = copy.UsedBy.Except(copy.FailsOver).ToList();

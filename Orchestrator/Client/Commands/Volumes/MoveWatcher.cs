@@ -21,7 +21,7 @@ internal sealed class MoveWatcher(Invocation run)
         VolumeMoveDto.Copying when move.Pass > 1 =>
             $"copying changes to {move.To}, pass {move.Pass}, {Amounts.OfBytes(move.Bytes)} read",
         VolumeMoveDto.Copying =>
-            $"copying to {move.To}, {Amounts.OfBytes(Copied(move))} of {Amounts.OfBytes(move.TotalBytes)}",
+            $"copying to {move.To}, {Amounts.OfBytes(BytesCopied(move))} of {Amounts.OfBytes(move.TotalBytes)}",
         "stopping" => $"stopping the tasks on {move.From}",
         "finishing" => $"sending the last changes to {move.To}",
         "starting" => $"starting the tasks on {move.To}",
@@ -65,7 +65,7 @@ internal sealed class MoveWatcher(Invocation run)
         return move;
     }
 
-    /// <summary>A move that failed may have been followed by one to another node.</summary>
+    /// <summary>Whether each volume has a completed move, possibly after failed attempts to other nodes.</summary>
     public static bool HaveAllMoved(IEnumerable<VolumeMoveDto> moves) => moves
         .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(item => item.Volume)
         .All(attempts => attempts.Any(item => item.Phase == VolumeMoveDto.Completed));
@@ -80,18 +80,18 @@ internal sealed class MoveWatcher(Invocation run)
         _shown = moves;
         var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
         var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
-        var lines = moves.Select(move => (isTerminal ? BarOf(move) : "") + Describe(move))
+        var lines = moves.Select(move => (isTerminal ? ProgressBar(move) : "") + Describe(move))
             .Concat(queued > 0 ? [$"volumes waiting to move: {queued}"] : []);
         _printer.Show([.. lines.Select(line => line[..Math.Min(line.Length, width)])]);
     }
 
-    private static long Copied(VolumeMoveDto move) =>
+    private static long BytesCopied(VolumeMoveDto move) =>
         move.Pass > 1 || move.Phase is not (VolumeMoveDto.Copying or "preparing")
             ? move.TotalBytes
             : Math.Min(move.Bytes, move.TotalBytes);
 
-    private static string BarOf(VolumeMoveDto move) =>
-        $"[{new string('=', (int)(BarWidth * Copied(move) / Math.Max(move.TotalBytes, 1))),-BarWidth}] ";
+    private static string ProgressBar(VolumeMoveDto move) =>
+        $"[{new string('=', (int)(BarWidth * BytesCopied(move) / Math.Max(move.TotalBytes, 1))),-BarWidth}] ";
 
     private static string Seconds(TimeSpan? time) =>
         Math.Max(time?.TotalSeconds ?? 0, 0).ToString("0.0", CultureInfo.InvariantCulture) + " s";

@@ -7,17 +7,17 @@ internal static class PathClient
 {
     private const string Collection = "/swarmnet/v1/paths";
 
-    /// <summary>Whether a manager lacks a route or feature. If a namespace is selected, the client replaces the 404 of
-    /// an unknown route with <see cref="ApiErrors.NoNamespaces"/>, which has no HTTP status.</summary>
+    /// <summary>Whether the manager is too old for the request. If a namespace is selected, the client replaces the 404
+    /// of an unknown route with <see cref="ApiErrors.NoNamespaces"/>, which has no HTTP status.</summary>
     public static bool IsUnsupported(CliException error) => LegacyErrors.IsUnknownRoute(error)
         || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
 
-    /// <returns>none before version 0.4</returns>
+    /// <returns>an empty result if the manager is older than version 0.4</returns>
     public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, CancellationToken ct) =>
         await OptionalCall.TryAsync(
             () => api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct), IsUnsupported) ?? new();
 
-    /// <returns>empty if the caller may not mount the paths, or before version 0.5</returns>
+    /// <returns>an empty result if the caller may not mount the paths, or the manager is older than 0.5</returns>
     public static async Task<PathNodesDto> FindPathsAsync(
         this ApiClient api, IEnumerable<string> paths, CancellationToken ct)
     {
@@ -39,7 +39,7 @@ internal static class PathClient
             ApiQuery.With($"{Collection}/reset", ("path", path), ("node", node)), body: null,
             PathJson.Wire.BoundPathsDto, ct);
 
-    /// <summary>One line for each service that loses its paths when the node is drained or removed.</summary>
+    /// <summary>One warning for each service whose host paths stay on the node when it is drained or removed.</summary>
     public static async Task<string> PathWarningsAsync(this ApiClient api, string node, CancellationToken ct) =>
         string.Concat((await api.ListPathWarningsAsync(node, ct)).Select(warning => $"Warning: {warning}\n"));
 

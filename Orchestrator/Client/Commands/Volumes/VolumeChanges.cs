@@ -2,10 +2,8 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>
-/// Removes, prunes and resets volumes. A copy is the Docker volume that holds a volume's data on one node. It is stale
-/// once another copy has replaced it, and incomplete if a move or restore has not finished filling it.
-/// </summary>
+/// <summary>The commands <c>volume rm</c>, <c>prune</c> and <c>reset</c>. A node's copy of a volume is stale once
+/// another copy has replaced it, and incomplete if a move or restore has not finished filling it.</summary>
 internal static class VolumeChanges
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -63,8 +61,8 @@ internal static class VolumeChanges
         var copies = await VolumeCalls.CopiesAsync(run.Api, name, ct);
         foreach (var copy in copies)
             run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
-                + (IsStale(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
-        run.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStale)));
+                + (IsStaleOrIncomplete(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
+        run.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStaleOrIncomplete)));
     }
 
     private static async Task ResetPathAsync(Invocation run, string path, CancellationToken ct)
@@ -78,7 +76,8 @@ internal static class VolumeChanges
 
     private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)
     {
-        var (node, listed) = (await NodeAsync(run, ct), new List<string>());
+        var node = await SelectedNodeIdAsync(run, ct);
+        var listed = new List<string>();
         foreach (var volume in await run.Api.ListVolumesAsync(null, ct))
         {
             var stale = volume.Copies.Where(
@@ -86,7 +85,8 @@ internal static class VolumeChanges
             if (stale.Count == 0)
                 continue;
             // Without a reachable current copy, a stale one may be all that is left of the data.
-            var current = volume.Copies.Where(copy => !IsStale(copy) && copy.State != VolumeCopyDto.Removing).ToList();
+            var current = volume.Copies
+                .Where(copy => !IsStaleOrIncomplete(copy) && copy.State != VolumeCopyDto.Removing).ToList();
             if (volume.Copies.Any(copy => copy.Operation is not null))
                 run.Error.WriteLine($"Skipped volume {volume.Name}: an operation on it is in progress.");
             else if (current.Count == 0 || current.Exists(
@@ -104,15 +104,16 @@ internal static class VolumeChanges
         return ExitCode.Ok;
     }
 
-    private static bool IsStale(VolumeCopyDto copy) => copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Incomplete;
+    private static bool IsStaleOrIncomplete(VolumeCopyDto copy) =>
+        copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Incomplete;
 
-    private static async Task<string?> NodeAsync(Invocation run, CancellationToken ct) =>
+    private static async Task<string?> SelectedNodeIdAsync(Invocation run, CancellationToken ct) =>
         run.Text("--node") is { } given ? (await NameSearch.NodeAsync(run, given, ct)).Id : null;
 
     private static async Task RemoveAsync(
         Invocation run, string name, bool onlyStale, string? incomplete, CancellationToken ct)
     {
-        var node = await NodeAsync(run, ct);
+        var node = await SelectedNodeIdAsync(run, ct);
         var volume = await VolumeCalls.FindAsync(run.Api, name, ct);
         var targets = (volume?.Copies ?? [])
             .Where(copy => node is null || copy.NodeId == node)
@@ -122,7 +123,7 @@ internal static class VolumeChanges
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && run.IsOn("--force"))
             return;
-        // Versions before 0.3 have no incomplete copies, and would ignore the selection.
+        // Check this here, because managers before 0.3 have no incomplete copies and would ignore --copy.
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");

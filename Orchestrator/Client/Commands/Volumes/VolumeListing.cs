@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Volumes;
 
 internal static class VolumeListing
 {
-    private static readonly string[] Shown = ["Name", "Node", "NodeState", "State", "UsedBy", "EngineName"];
+    private static readonly string[] DefaultColumns = ["Name", "Node", "NodeState", "State", "UsedBy", "EngineName"];
 
     public static CliCommand BuildList() => new("volume ls", "List the local volumes of services.", ListAsync)
     {
@@ -32,7 +32,8 @@ internal static class VolumeListing
     {
         var volumes = (await run.Api.ListVolumesAsync(run.Text("--node"), ct))
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
-        var shown = volumes.Exists(volume => volume.Backup is not null) ? [.. Shown, "LastBackup"] : Shown;
+        var hasBackups = volumes.Exists(volume => volume.Backup is not null);
+        var shown = hasBackups ? [.. DefaultColumns, "LastBackup"] : DefaultColumns;
         if (run.IsOn("--quiet"))
             volumes.ForEach(volume => run.Out.WriteLine(volume.Name));
         else

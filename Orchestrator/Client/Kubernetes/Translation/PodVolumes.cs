@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The volumes of one pod, as mounts, secrets and configs. An emptyDir becomes a "scratch" volume.</summary>
+/// <summary>Translates a Kubernetes pod's volumes into Docker mounts, secrets and configs.</summary>
 /// <remarks>Reading a manifest's <see cref="Field"/> marks it as translated; unread fields cause a warning.</remarks>
 internal sealed class PodVolumes
 {
@@ -19,7 +19,7 @@ internal sealed class PodVolumes
     {
         _workload = workload;
         var mounted = workload.Containers.SelectMany(container => container["volumeMounts"].Items)
-            .Select(entry => entry["name"].Text!).ToHashSet(StringComparer.Ordinal);
+            .Select(volumeMount => volumeMount["name"].Text!).ToHashSet(StringComparer.Ordinal);
         var templates = workload.Spec["volumeClaimTemplates"].Items;
         foreach (var volume in workload.Pod["volumes"].Items)
         {
@@ -30,7 +30,7 @@ internal sealed class PodVolumes
                 volume.Error("set only one type of volume");
             if (templates.Any(template => template["metadata"]["name"].Text == name.Text))
                 volume.Skip("has no effect: the claim template of the same name replaces it");
-            else if (!mounted.Contains(name.Text!)) // as in Kubernetes, its Secret then need not exist
+            else if (!mounted.Contains(name.Text!)) // as in Kubernetes, an unmounted volume's Secret need not exist
                 volume.Skip("has no effect: no container mounts it");
             else if (!_sources.TryAdd(name.Text!, SourceOf(volume)))
                 name.Error($"another volume is named {Excerpt.Of(name.Text!)}");
@@ -54,35 +54,36 @@ internal sealed class PodVolumes
         var mounts = new List<MountDto>();
         var targets = new HashSet<string>(StringComparer.Ordinal);
         var files = new SortedDictionary<string, ProjectedFile>(StringComparer.Ordinal);
-        // Outer directories come first, because a mount hides the files that an outer one has at its path.
-        foreach (var entry in container["volumeMounts"].Items.OrderBy(entry => TargetOf(entry).Length))
+        // Process parent directories first, because a nested mount hides the parent's files at its path.
+        foreach (var volumeMount in container["volumeMounts"].Items.OrderBy(item => TargetOf(item).Length))
         {
-            var (name, target, subPath) = (entry["name"].Text!, TargetOf(entry), RelativePath.Of(entry["subPath"]));
+            var (name, target) = (volumeMount["name"].Text!, TargetOf(volumeMount));
+            var subPath = RelativePath.Of(volumeMount["subPath"]);
             if (!targets.Add(target))
-                entry["mountPath"].Error($"another volume is mounted at {Excerpt.Of(target)}");
+                volumeMount["mountPath"].Error($"another volume is mounted at {Excerpt.Of(target)}");
             foreach (var hidden in files.Keys.Where(path => RelativePath.Below(path, target) is not null).ToArray())
                 files.Remove(hidden);
             if (!_sources.TryGetValue(name, out var source))
-                entry["name"].Error($"the pod has no volume {Excerpt.Of(name)}");
+                volumeMount["name"].Error($"the pod has no volume {Excerpt.Of(name)}");
             else if (source.Files is not null)
-                mounts.AddRange(ProjectFiles(source.Files, entry, target, subPath, files));
+                mounts.AddRange(ProjectFiles(source.Files, volumeMount, target, subPath, files));
             else if (source.Mount is not null)
-                mounts.Add(MountAt(source, entry, target, subPath));
+                mounts.Add(MountAt(source, volumeMount, target, subPath));
         }
         foreach (var (path, file) in files)
             references.Add(file.File, path, file.Mode);
         return mounts.Count > 0 ? mounts : null;
     }
 
-    private static string TargetOf(Field entry) =>
-        Path.TrimEndingDirectorySeparator(Path.GetFullPath(entry["mountPath"].Text!, "/"));
+    private static string TargetOf(Field volumeMount) =>
+        Path.TrimEndingDirectorySeparator(Path.GetFullPath(volumeMount["mountPath"].Text!, "/"));
 
     /// <summary>Adds a volume's secrets and configs to <paramref name="files"/>, by path in the container.</summary>
     private static MountDto[] ProjectFiles(
-        IReadOnlyDictionary<string, ProjectedFile> volumeFiles, Field entry, string target, string subPath,
+        IReadOnlyDictionary<string, ProjectedFile> volumeFiles, Field volumeMount, string target, string subPath,
         SortedDictionary<string, ProjectedFile> files)
     {
-        _ = entry["readOnly"]; // such files are always read-only
+        _ = volumeMount["readOnly"]; // marks the field as translated: secrets and configs are always read-only
         if (volumeFiles.TryGetValue(subPath, out var single))
         {
             files[target] = single;
@@ -93,13 +94,14 @@ internal sealed class PodVolumes
             if ((subPath.Length == 0 ? path : RelativePath.Below(path, subPath)) is { } below)
                 files[$"{target}/{below}"] = file;
         if (subPath.Length > 0 && files.Count == count)
-            entry["subPath"].Warn($"the volume has no file {Excerpt.Of(subPath)}, so an empty directory is mounted");
-        // Hides the image's directory, as the volume does in Kubernetes.
+            volumeMount["subPath"].Warn(
+                $"the volume has no file {Excerpt.Of(subPath)}, so an empty directory is mounted");
+        // An empty tmpfs hides the image's files in this directory, as the volume does in Kubernetes.
         var options = new TmpfsOptionsDto { Mode = DirectoryMode, SizeBytes = 1 << 20 };
         return [new MountDto { Type = "tmpfs", Target = TemplateText.Escape(target), TmpfsOptions = options }];
     }
 
-    private static MountDto Scratch(string name, Field emptyDir)
+    private static MountDto EmptyDirMount(string name, Field emptyDir)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var size = Quantity.Of(emptyDir["sizeLimit"]);
@@ -123,22 +125,22 @@ internal sealed class PodVolumes
             return claims.OfClaim(claim["claimName"], _workload) is { } mount
                 ? mount with { ReadOnly = claim["readOnly"].IsTrue || mount.ReadOnly }
                 : null;
-        _ = volume["ephemeral"]; // marks the field as translated: it becomes a scratch volume
+        _ = volume["ephemeral"]; // marks the field as translated: it is treated like an emptyDir
         if (volume["hostPath"].Exists)
             return VolumeClaims.BindMount(volume["hostPath"], creates: true);
         return volume["nfs"].Exists
             ? VolumeClaims.Nfs(volume["nfs"], [])
-            : Scratch(volume["name"].Text!, volume["emptyDir"]);
+            : EmptyDirMount(volume["name"].Text!, volume["emptyDir"]);
     }
 
-    private MountDto MountAt(Source source, Field entry, string target, string subPath)
+    private MountDto MountAt(Source source, Field volumeMount, string target, string subPath)
     {
         var mount = source.Mount! with { Target = TemplateText.Escape(target) };
-        mount.ReadOnly |= entry["readOnly"].IsTrue;
+        mount.ReadOnly |= volumeMount["readOnly"].IsTrue;
         var isScratch = mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
         // Two pods must not write to the same local data, so an update stops the old pod first.
         _workload.NeedsStopFirst |= !mount.ReadOnly && !isScratch && !source.Field["nfs"].Exists;
-        var (propagation, recursion) = (entry["mountPropagation"], entry["recursiveReadOnly"]);
+        var (propagation, recursion) = (volumeMount["mountPropagation"], volumeMount["recursiveReadOnly"]);
         if (mount.BindOptions is not { } bind)
         {
             if (propagation.Text is not (null or "None"))

@@ -16,7 +16,7 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
     public bool IsReserved(KubernetesObject claim) =>
         claim.Spec["volumeName"].Text is not null || _free.Exists(volume => IsReservedFor(volume, claim));
 
-    /// <returns>null if the claim gets a named volume</returns>
+    /// <returns>the PersistentVolume now bound to the claim; null if the claim gets a named Docker volume</returns>
     public KubernetesObject? Take(KubernetesObject claim)
     {
         var (name, storageClass) = (claim.Spec["volumeName"], claim.Spec["storageClassName"]);
@@ -46,8 +46,8 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
             volume.Root.Skip("has no effect: no workload mounts a claim that matches it");
     }
 
-    /// <summary>The match must be unique. Bindings are not stored, so with several candidates the next deployment
-    /// could bind the claim to other data.</summary>
+    /// <summary>Matches by selector and storage class. The match must be unique, because bindings are not stored and
+    /// the next deployment could otherwise bind the claim to other data.</summary>
     private KubernetesObject? Match(KubernetesObject claim, LabelSelector selector)
     {
         var matches = _free.Concat(_matched).Where(volume => !volume.Spec["claimRef"].Exists
@@ -112,7 +112,7 @@ internal sealed class VolumeClaims
         };
     }
 
-    /// <summary>The volume's name depends on the options, because Docker never updates an existing volume's.</summary>
+    /// <summary>Derives the volume's name from its options, because Docker cannot change them later.</summary>
     public static MountDto Nfs(Field nfs, IEnumerable<string> mountOptions)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal)
@@ -130,7 +130,7 @@ internal sealed class VolumeClaims
         };
     }
 
-    /// <summary>The volume of one replica of a StatefulSet.</summary>
+    /// <summary>Translates a StatefulSet's volumeClaimTemplate into a mount with one volume per replica.</summary>
     public MountDto OfTemplate(Field template, Workload workload)
     {
         var (metadata, spec) = (template["metadata"], template["spec"]);
@@ -142,11 +142,11 @@ internal sealed class VolumeClaims
         if (!ObjectNames.IsValid(metadata["name"].Text!, int.MaxValue, "-."))
             metadata["name"].Error("use lower-case letters, digits and hyphens");
         var prefix = $"{metadata["name"].Text}-{workload.Source.Name}-";
-        var usable = _volumes.FindFree(spec["storageClassName"].Text)
+        var matching = _volumes.FindFree(spec["storageClassName"].Text)
             ?? _bound.Where(pair => pair.Key.Name.StartsWith(prefix, StringComparison.Ordinal))
                 .Select(pair => pair.Value).FirstOrDefault(volume => volume is not null);
-        if (usable is not null)
-            template.Error($"would use PersistentVolume {usable.Name}, but each replica gets a new local volume: "
+        if (matching is not null)
+            template.Error($"would use PersistentVolume {matching.Name}, but each replica gets a new local volume: "
                 + "remove the PersistentVolume, or mount it through a claim in the pod's volumes");
         workload.HasNamedVolumes = true;
         var name = prefix + "{{.Task.Ordinal}}";
@@ -154,11 +154,11 @@ internal sealed class VolumeClaims
         return NamedVolume(name);
     }
 
-    /// <returns>null if the claim is not defined, which is reported</returns>
+    /// <returns>null, with an error reported, if the claim is not defined</returns>
     public MountDto? OfClaim(Field name, Workload workload)
     {
         if (_set.Find(Kind, name.Text) is not { } claim)
-            return OfAppliedClaim(name, workload);
+            return OfExistingClaim(name, workload);
         _mounted.Add(claim);
         _ = claim.Spec["accessModes"]; // reading a field marks it as translated
         if (_bound[claim] is not { } volume)
@@ -173,9 +173,10 @@ internal sealed class VolumeClaims
         workload.Constraints.AddRange(NodeTerms.Required(spec["nodeAffinity"]["required"]));
         if (spec["nfs"].Exists)
             return Nfs(spec["nfs"], spec["mountOptions"].Texts);
-        if (spec["hostPath"].Exists || spec["local"].Exists)
-            return spec["local"].Exists ? BindMount(spec["local"], creates: false)
-                : BindMount(spec["hostPath"], creates: true);
+        if (spec["local"].Exists)
+            return BindMount(spec["local"], creates: false);
+        if (spec["hostPath"].Exists)
+            return BindMount(spec["hostPath"], creates: true);
         spec.Error("set hostPath, local or nfs");
         return null;
     }
@@ -186,7 +187,7 @@ internal sealed class VolumeClaims
             claim.Root.Skip("no workload mounts it; its volume is created with the first one that does");
     }
 
-    private MountDto? OfAppliedClaim(Field name, Workload workload)
+    private MountDto? OfExistingClaim(Field name, Workload workload)
     {
         if (_set.FindExisting(Kind, name) is not { } claim)
         {

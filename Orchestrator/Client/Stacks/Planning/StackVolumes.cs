@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>The top-level volumes of a stack. A node creates a volume when a task needs it.</summary>
 internal sealed class StackVolumes
 {
-    private readonly SortedDictionary<string, StackVolume> _known = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, StackVolume> _volumesByKey = new(StringComparer.Ordinal);
     private readonly List<(StackVolume Volume, Section Section)> _backups = [];
     private readonly HashSet<string> _mounted = [];
     private readonly ProblemList _problems;
@@ -18,27 +18,27 @@ internal sealed class StackVolumes
         foreach (var (key, volume) in root.Children("volumes"))
         {
             var backup = volume.Child(BackupSection.Key);
-            _known[key] = Plan(key, volume, naming);
+            _volumesByKey[key] = Plan(key, volume, naming);
             if (backup is not null)
-                _backups.Add((_known[key], backup));
+                _backups.Add((_volumesByKey[key], backup));
         }
     }
 
     /// <returns>null, with an error reported, if the volume is not defined</returns>
     public StackVolume? Find(string key, SourceLocation location, string path)
     {
-        if (_known.TryGetValue(key, out var volume))
+        if (_volumesByKey.TryGetValue(key, out var volume))
         {
             _mounted.Add(volume.Name);
             return volume;
         }
         _problems.Error(location, $"{path}: volume \"{Excerpt.Of(key)}\" is not defined in the top-level "
-            + "\"volumes\" section. " + (Suggestions.DidYouMean(Excerpt.Of(key), _known.Keys)
+            + "\"volumes\" section. " + (Suggestions.DidYouMean(Excerpt.Of(key), _volumesByKey.Keys)
                 ?? $"Add it there ({Excerpt.Of(key)}:), or use ./{Excerpt.Of(key)} for a bind mount"));
         return null;
     }
 
-    /// <summary>Marks the secrets of the policies as used.</summary>
+    /// <summary>Reads the volumes' backup policies, and marks the secrets that they refer to as used.</summary>
     public ImmutableArray<PlannedBackup> PlanBackups(Stack stack, string name)
     {
         List<PlannedBackup> planned = [];
@@ -79,16 +79,16 @@ internal sealed class StackVolumes
         return planned;
     }
 
-    /// <summary>Like an emptyDir, it belongs to one task, so it needs neither the stack's prefix nor labels.</summary>
+    /// <summary>A scratch volume belongs to one task, like an emptyDir, so it gets no stack prefix or labels.</summary>
     private static StackVolume Scratch(string key, Section volume)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        var given = volume.Child("driver_opts");
-        if (given?.Choice(PodNames.ScratchMedium, "disk", "memory") is { } medium)
+        var driverOptions = volume.Child("driver_opts");
+        if (driverOptions?.Choice(PodNames.ScratchMedium, "disk", "memory") is { } medium)
             options[PodNames.ScratchMedium] = medium;
-        if (given?.Bytes(PodNames.ScratchSize) is { } size)
+        if (driverOptions?.Bytes(PodNames.ScratchSize) is { } size)
             options[PodNames.ScratchSize] = size.ToString(CultureInfo.InvariantCulture);
-        given?.ReportUnknownKeys();
+        driverOptions?.ReportUnknownKeys();
         volume.ReportUnknownKeys();
         return new StackVolume(key, new VolumeOptionsDto
         {

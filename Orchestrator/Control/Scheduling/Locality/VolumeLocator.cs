@@ -5,28 +5,25 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling.Locality;
 
 /// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
-/// <remarks>
-/// A copy (a <see cref="Volume"/> row) is a named volume on one node, like a local PersistentVolume. All tasks use a
-/// bound copy, while per-node copies are independent. A pin is a node affinity for a service's bind mounts. A dependent
-/// uses another service's network or volumes, so both must run on one node.
-/// </remarks>
+/// <remarks>A <see cref="Volume"/> is one node's copy of a named volume. Either all tasks use one bound copy, like a
+/// local PersistentVolume, or each node has an independent copy. Bind mounts can pin a service to a node. A
+/// dependent service shares another service's network or volumes, so both must run on the same node.</remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeDraft _draft = new(state, now); // the stored copies, plus those of this run
-    private readonly PendingReports _reports = new(state, now); // nodes' volume lists, awaited after a cluster restore
+    private readonly PendingReports _reports = new(state, now); // nodes yet to report after a cluster restore
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
-    private bool? _hasDumpLoads;
+    private bool? _isAnyDumpLoading;
 
     private VolumeSharing Sharing => field ??= new(state);
 
-    /// <summary>Nodes by the names of the local volumes in their engines.</summary>
-    private ILookup<string, Node> EngineVolumes => field ??= (
+    private ILookup<string, Node> NodesByDockerVolume => field ??= (
         from node in state.Nodes.Values
         from volume in node.Description.Volumes?.Volumes ?? []
         where volume.IsLocal
         select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
 
-    /// <summary>Services with a dependent that has a local volume, and so could not follow them elsewhere.</summary>
+    /// <summary>The services that should keep their node, because a dependent service has a local volume.</summary>
     private HashSet<ServiceId> WithStatefulDependents => field ??=
     [
         .. from service in state.Services.Values
@@ -37,16 +34,16 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
-    /// <summary>The nodes to which dependents are pinned, keyed by the service that they depend on.</summary>
+    /// <summary>For each service, the nodes to which its dependent services are pinned.</summary>
     private ILookup<ServiceId, NodeId> DependentNodes => field ??= (
-        from row in state.Placements.Values
-        where row.Pin is not null
-        let dependentService = state.ServiceNamed(row.ServiceName)
+        from placement in state.Placements.Values
+        where placement.Pin is not null
+        let dependentService = state.ServiceNamed(placement.ServiceName)
         where dependentService is not null
         from dependency in Dependencies.Of(dependentService.Spec)
         let source = state.In(dependentService.Namespace).ResolveService(dependency.Service)
         where source is not null && HostPathPins.Of(state, dependentService.Spec) is not null
-        select (source.Id, row.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
+        select (source.Id, placement.Pin!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
 
     /// <summary>Whether placement may depend on the tasks' data, a dependent's data, or a database restore.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
@@ -67,14 +64,14 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         var (policy, isRebalanced) = (VolumeFailover.Of(state, task.ServiceId), IsRebalanced(task));
         var required = ImmutableArray.CreateBuilder<VolumeLocation>();
-        var (own, fallback) = (new List<NodeId>(), new List<NodeId>());
+        var (dataNodes, fallbackNodes) = (new List<NodeId>(), new List<NodeId>());
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var location = LocationOf(task, mount, policy);
-            if (location.Nodes.IsEmpty || location.Nodes.All(node => MayLeaveDataOn(node.Id)))
-                fallback.AddRange(AlternativesFor(task, mount, policy));
+            if (location.Nodes.IsEmpty || location.Nodes.All(node => MayAbandonDataOn(node.Id)))
+                fallbackNodes.AddRange(AlternativesFor(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
-                own.AddRange(location.Nodes.Select(node => node.Id));
+                dataNodes.AddRange(location.Nodes.Select(node => node.Id));
             else
                 required.Add(location);
         }
@@ -83,15 +80,15 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             var path = new PathLocation(state, spec, pin);
             required.Add(new(path.Source, [(pin.NodeId, path.Hostname)]) { Path = path });
         }
-        return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, own, fallback));
+        return new(required.ToImmutable(), isRebalanced ? [] : PreferredNodes(task, spec, dataNodes, fallbackNodes));
 
-        // If no node met the constraints at deployment, the pin is unconfirmed until the first task runs.
+        // An unconfirmed pin is ignored if its node fails the constraints, as when no node met them at deployment.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
             ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
-            : !MayLeaveDataOn(pin.NodeId);
+            : !MayAbandonDataOn(pin.NodeId);
 
         // A task fails over if its policy allows it, and it was rebalanced or cannot use the node.
-        bool MayLeaveDataOn(NodeId id) =>
+        bool MayAbandonDataOn(NodeId id) =>
             policy != FailoverPolicy.Never && (isRebalanced || IsUnusable(id, task, spec));
     }
 
@@ -101,18 +98,18 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             .Any(moved => moved?.Eviction is { IsRebalancing: true });
 
     private ImmutableArray<NodeId> PreferredNodes(
-        ServiceTask task, ServiceSpec spec, List<NodeId> own, List<NodeId> fallback)
+        ServiceTask task, ServiceSpec spec, List<NodeId> dataNodes, List<NodeId> fallbackNodes)
     {
-        if (own.Count == 0)
-            AddPinnedOrLastNode(own, task, spec);
-        own.RemoveAll(node => IsRejectedOn(node, task));
-        return [.. own.Count > 0 ? own : fallback];
+        if (dataNodes.Count == 0)
+            AddPinnedOrLastNode(dataNodes, task, spec);
+        dataNodes.RemoveAll(node => IsRejectedOn(node, task));
+        return [.. dataNodes.Count > 0 ? dataNodes : fallbackNodes];
     }
 
     /// <summary>Prefers a pinned node, or else the slot's last node if data may have been left there.</summary>
     private void AddPinnedOrLastNode(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
     {
-        // A pin without paths only makes the service start beside a pinned one.
+        // A service without host paths has a pin only so that it starts on the same node as a related service.
         preferred.AddRange(HostPathPins.StoredFor(state, spec) is { Paths.IsEmpty: true } pin
             ? [pin.NodeId]
             : DependentNodes[task.ServiceId]);
@@ -134,8 +131,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation? BlockerOf(ServiceTask task)
     {
         var mounts = VolumeMounts.Of(state, task);
-        if ((LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts)) is { } locked)
-            return Blocked(locked.Name, VolumeLocks.ReasonOf(locked));
+        var lockedCopy = LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts);
+        if (lockedCopy is not null)
+            return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
         foreach (var mount in mounts)
             if (VolumeMounts.IsLocal(mount.Mount)
                 && _reports.ReasonToWait(mount.Name, failsOver: IsGlobal(task) || MayFailOver(task)) is { } reason)
@@ -156,9 +154,13 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>A global task uses its node's copy. A replica uses its slot's copy, but may use any copy if its slot
     /// has none or if it can fail over.</summary>
-    private bool MayUse(ServiceTask task, Volume copy) => IsGlobal(task)
-        ? task.PinnedNode == copy.NodeId
-        : _draft.OfSlot(copy.Name, state.NameOf(task)) is not { } own || own.Id == copy.Id || MayFailOver(task);
+    private bool MayUse(ServiceTask task, Volume copy)
+    {
+        if (IsGlobal(task))
+            return task.PinnedNode == copy.NodeId;
+        var slotCopy = _draft.OfSlot(copy.Name, state.NameOf(task));
+        return slotCopy is null || slotCopy.Id == copy.Id || MayFailOver(task);
+    }
 
     /// <summary>The newest task of the same slot that has run.</summary>
     public ServiceTask? LastTaskOf(ServiceTask task)
@@ -168,7 +170,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return slots.GetValueOrDefault(task.Slot);
     }
 
-    /// <summary>A removed slot's task history is incomplete, so the stored placement record takes precedence.</summary>
+    /// <summary>The slot's last node. A removed slot may lack tasks, so its placement record comes first.</summary>
     public NodeId? LastNodeOf(ServiceTask task) => LastTaskOf(task) is { Desired: < TaskState.Remove } last
         ? last.NodeId
         : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastTaskOf(task)?.NodeId;
@@ -183,7 +185,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         && VolumeMounts.Of(state, task).Any(
             mount => VolumeMounts.IsLocal(mount.Mount) && _draft.CopiesOf(mount.Name).Count == 0);
 
-    /// <returns>the rows to store together with the placement</returns>
+    /// <returns>the volume records to store in the same transaction as the task's placement</returns>
     public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Format < Formats.Volumes
         ? []
         : [.. VolumeMounts.Of(state, task).Select(mount => Bind(task, mount, node)).OfType<Volume>()];
@@ -205,49 +207,50 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return _draft.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
     }
 
-    /// <summary>Assigns the copy to the slot. The first slot binds it, unless replicas need a copy per node.</summary>
+    /// <summary>Assigns the copy to the slot. The first copy in use becomes bound, unless it is per node.</summary>
     private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (_draft.OfSlot(mount.Name, slot) is not null)
             return volume;
-        var binds = !IsPerNode(task, mount, policy)
+        var becomesBound = !IsPerNode(task, mount, policy)
             && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || IsUsedBySlots(copy));
-        return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !binds };
+        return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !becomesBound };
     }
 
-    /// <summary>After a volume reset the task must start empty, so the copy never reuses an old copy's name.</summary>
+    /// <summary>Never reuses an old copy's Docker volume name, because a task must start empty after a reset.</summary>
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
-        var (copies, volume) = (_draft.CopiesOf(name), WithUnusedId(task, name, node) with { IsPerNode = true });
+        var copies = _draft.CopiesOf(name);
+        var volume = WithUnusedId(task, name, node) with { IsPerNode = true };
         var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
             || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
         return isTaken ? volume with { EngineName = $"{name}-{volume.Id[..8]}" } : volume;
     }
 
-    /// <summary>Skips IDs that are in use. IDs derive from the task, which a cluster restore may place again.</summary>
+    /// <summary>IDs derive from the task, so they can collide if a cluster restore places the task again.</summary>
     private Volume WithUnusedId(ServiceTask task, string name, Node node)
     {
-        var row = _draft.New(name, node, task.Key);
-        while (_draft.CopiesOf(name).Any(copy => copy.Id == row.Id || copy.Origin == row.Id))
-            row = _draft.New(name, node, row.Id);
-        return row;
+        var volume = _draft.New(name, node, task.Key);
+        while (_draft.CopiesOf(name).Any(copy => copy.Id == volume.Id || copy.Origin == volume.Id))
+            volume = _draft.New(name, node, volume.Id);
+        return volume;
     }
 
     /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
-    private Volume FailoverCopy(ServiceTask task, string name, Node node) =>
-        _draft.CopiesOf(name)
+    private Volume FailoverCopy(ServiceTask task, string name, Node node)
+    {
+        var stale = _draft.CopiesOf(name)
             .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Lock: null })
-            .MaxBy(copy => copy.Meta.CreatedAt) is { } stale
-            ? stale with
-            {
-                IsStale = false, IsPerNode = true, IsCreated = false, Slots = [],
-                // The reused data is outdated, so it gets a new origin ID, and backups treat it as replaced.
-                Origin = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id,
-            }
-            : NewCopy(task, name, node);
+            .MaxBy(copy => copy.Meta.CreatedAt);
+        if (stale is null)
+            return NewCopy(task, name, node);
+        // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
+        var dataId = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id;
+        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], Origin = dataId };
+    }
 
-    /// <summary>In order: the slot's own copy, the bound copy, other slots' copies, volumes in the engines.</summary>
-    /// <returns>no nodes if the task may create a new copy</returns>
+    /// <summary>Looks for the slot's own copy, then the bound copy, other slots' copies and untracked Docker volumes.
+    /// The result has no nodes if the task may create a new copy.</summary>
     private VolumeLocation LocationOf(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (state.Format < Formats.Volumes)
@@ -263,7 +266,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         var isTracked = copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty); // replaced, or used by a slot
         return isTracked
             ? LocationOfCopies(mount, copies.Where(copy => IsUsedBySlots(copy) && !IsSharedByReplicas(task, mount)))
-            : LocationInEngines(task, mount, policy);
+            : LocationOfUntrackedVolume(task, mount, policy);
     }
 
     /// <summary>A cluster with an older manager stores no volumes, so only the task history shows the node.</summary>
@@ -279,9 +282,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         };
 
     /// <summary>Adopts a volume that was created by hand, by Swarm mode or by an earlier version.</summary>
-    private VolumeLocation LocationInEngines(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
+    private VolumeLocation LocationOfUntrackedVolume(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
-        var nodes = EngineVolumes[mount.Name]
+        var nodes = NodesByDockerVolume[mount.Name]
             .Where(node => PlacementFit.Allows(node, state.SpecOf(task)) && !HasGlobalServiceCopy(node, mount.Name));
         var found = new VolumeLocation(mount.Name, [.. nodes.Select(node => (node.Id, node.Description.Hostname))]);
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
@@ -324,7 +327,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private bool HasPinnedDependent(ServiceId id) => !state.Placements.IsEmpty && DependentNodes.Contains(id);
 
     private bool MayAwaitDumpRestore(ServiceSpec spec) =>
-        !Dependencies.Of(spec).IsEmpty && (_hasDumpLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading));
+        !Dependencies.Of(spec).IsEmpty && (_isAnyDumpLoading ??= state.Volumes.Values.Any(DumpLoads.IsLoading));
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
     private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= GroupNodes.FailureThreshold

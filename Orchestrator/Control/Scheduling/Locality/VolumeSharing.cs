@@ -19,7 +19,7 @@ internal sealed class VolumeSharing(StateSnapshot state)
 
     public bool HasGlobalUser(string name) => _servicesByVolume[name].Any(service => service.Spec.Mode.IsPerNode);
 
-    /// <summary>Nodes that suit all services linked to this volume by shared volumes; empty if unrestricted.</summary>
+    /// <summary>The nodes that suit all services linked to this volume by shared volumes; empty for any node.</summary>
     /// <param name="draft">the volumes, including those that the current scheduling decision has placed</param>
     public IEnumerable<NodeId> NodesFor(string name, VolumeDraft draft)
     {

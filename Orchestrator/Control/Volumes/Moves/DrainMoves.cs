@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-/// <remarks>A copy is a volume's data on one node. All volumes that one task mounts move together.</remarks>
+/// <remarks>A <see cref="Volume"/> is a node's copy of a volume. The volumes of one task move together.</remarks>
 public static class DrainMoves
 {
     /// <summary>The number of target nodes tried for one volume in one drain.</summary>
@@ -14,7 +14,7 @@ public static class DrainMoves
     private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TargetWaitLimit = TimeSpan.FromMinutes(2);
 
-    /// <summary>The volumes left to move. A failed move is retried only if its target was at fault.</summary>
+    /// <summary>The volumes left to move. A failed move is retried only if its target node was at fault.</summary>
     public static IEnumerable<Volume> Remaining(StateSnapshot state, Node node)
     {
         if (Draining.MoveRequestOf(node) is null)
@@ -25,14 +25,14 @@ public static class DrainMoves
             && !failed.Contains(copy.Name) && !IsDisposable(state, copy));
     }
 
-    /// <summary>A move that ended unsuccessfully. Its record keeps this drain from retrying the volumes.</summary>
+    /// <summary>Whether the move failed or was cancelled in this drain. Its record prevents endless retries.</summary>
     public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>
         move.Phase > VolumeMovePhase.Completed && IsOfCurrentDrain(state, move);
 
     public static bool IsOfCurrentDrain(StateSnapshot state, VolumeMove move) =>
         state.Node(move.Source) is { } node && Draining.MoveRequestOf(node) == move.Drain;
 
-    /// <returns>the start of a move, or the record of why volumes cannot move; empty if nothing is to be done</returns>
+    /// <returns>the changes that start the next move or record it as failed; empty if there is nothing to do</returns>
     public static ImmutableArray<Change> Next(StateSnapshot state, Node node, string id, DateTimeOffset now)
     {
         if (MayRecover(node, SourceWaitLimit, now)
@@ -86,12 +86,12 @@ public static class DrainMoves
     private static ImmutableArray<Change> Failure(VolumeMove move, string reason) =>
         [Change.Create(move with { Phase = VolumeMovePhase.Failed, Message = reason })];
 
-    /// <summary>Whether the node became unready within the limit. A previous leader with a fast clock may have stored a
-    /// time in the future, so the absolute difference counts.</summary>
+    /// <summary>Whether the node became unready only recently. A previous leader with a fast clock may have stored a
+    /// time in the future, so the absolute difference is compared with the limit.</summary>
     private static bool MayRecover(Node node, TimeSpan limit, DateTimeOffset now) =>
         !node.IsReady && (now - node.Status.Since).Duration() < limit;
 
-    /// <summary>Prefers free disk space, then no replica of the same database, then few volumes and tasks.</summary>
+    /// <summary>Ranks the nodes: no disk pressure, no replica of the same database, fewest volumes and tasks.</summary>
     private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
     {
         var peerNodes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)

@@ -6,10 +6,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>
-/// Checks whether local volumes can move to another node, by simulating the move. Volumes that one task mounts must
-/// move together, with the replica slots that use them. A copy is a named volume on one node. Pure.
-/// </summary>
+/// <summary>The local volumes that must move together because the same tasks mount them. Simulates the move to check
+/// that another node accepts them. Each <see cref="Volume"/> is one node's copy of a volume. Pure.</summary>
 public sealed class MoveGroup
 {
     private const int MaxVolumes = 100;
@@ -19,10 +17,10 @@ public sealed class MoveGroup
     private readonly DateTimeOffset _now;
     private readonly List<Volume> _copies;
 
-    /// <summary>For each slot, a hypothetical task like the one that will start on the target.</summary>
-    private readonly Dictionary<(ServiceId, int), ServiceTask> _trialTasks = [];
+    /// <summary>For each replica (service and slot), a stand-in for the task that would start on the target.</summary>
+    private readonly Dictionary<(ServiceId, int), ServiceTask> _simulatedTasks = [];
 
-    private ServiceTask? _globalUser;
+    private ServiceTask? _globalTask;
 
     public MoveGroup(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
@@ -39,7 +37,7 @@ public sealed class MoveGroup
 
     public IReadOnlyList<Volume> Copies => _copies;
 
-    public IEnumerable<Service> Services => _trialTasks.Values.DistinctBy(task => task.ServiceId)
+    public IEnumerable<Service> Services => _simulatedTasks.Values.DistinctBy(task => task.ServiceId)
         .Select(task => _state.Service(task.ServiceId)!);
 
     public static string? NodeProblem(Node? node, string hostname) => node switch
@@ -56,8 +54,8 @@ public sealed class MoveGroup
     {
         if (_copies.Count > MaxVolumes)
             return $"more than {MaxVolumes} volumes would have to move together";
-        if (_globalUser is not null)
-            return $"the global service {_state.SpecOf(_globalUser).Name} uses it, and its tasks cannot change nodes";
+        if (_globalTask is not null)
+            return $"the global service {_state.SpecOf(_globalTask).Name} uses it, and its tasks cannot change nodes";
         if (_copies.Select(CopyProblem).FirstOrDefault(problem => problem is not null) is { } copyProblem)
             return copyProblem;
         var source = _state.Node(_copies[0].NodeId);
@@ -70,7 +68,7 @@ public sealed class MoveGroup
     {
         if (_users.IsMissing(copy) || !copy.IsCreated)
             return $"volume {copy.DisplayName} does not exist on node {copy.Hostname}";
-        // After a cluster restore, an unreported node may have newer data, which the moved copy would supersede.
+        // After a cluster restore, a node that has not reported yet may have newer data, which the move would replace.
         if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
             return pending;
         if (_state.Standalones.Values.FirstOrDefault(
@@ -99,22 +97,22 @@ public sealed class MoveGroup
             var moveLock = new VolumeLock { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeCutover.Complete(draft, VolumeCutover.Begin(draft, copy.Name, target, moveLock), [copy]);
         }
-        return PlacementProblem(After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
+        return PlacementProblem(Apply(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
     }
 
-    /// <summary>Records the task's slot, and adds the other volumes that it mounts on the node.</summary>
+    /// <summary>Adds a simulated task for this task's slot, and the other volumes that it mounts on the node.</summary>
     private void AddUser(ServiceTask task, VolumeDraft draft)
     {
         if (_state.Service(task.ServiceId) is not { } service)
             return;
         if (service.Spec.Mode.IsPerNode)
         {
-            _globalUser = task;
+            _globalTask = task;
             return;
         }
-        var trial = TrialTask(service, task.Slot);
-        _trialTasks.TryAdd((service.Id, task.Slot), trial);
-        foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, trial)))
+        var simulated = SimulatedTask(service, task.Slot);
+        _simulatedTasks.TryAdd((service.Id, task.Slot), simulated);
+        foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, simulated)))
             if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
                 && !_copies.Exists(copy => copy.Name == other.Name))
                 _copies.Add(other);
@@ -124,7 +122,7 @@ public sealed class MoveGroup
     private string? PlacementProblem(StateSnapshot state, Node target)
     {
         var name = target.Description.Hostname;
-        foreach (var task in _trialTasks.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
+        foreach (var task in _simulatedTasks.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
         {
             var revision = state.Revision(task.ServiceId, task.Revision)!;
             if (IsScaledDown(task))
@@ -136,21 +134,21 @@ public sealed class MoveGroup
             if (new Explainer(state, _now).VerdictOf(revision, target, task) is RejectedNode refusal)
                 return $"node {name} cannot take task {state.NameOf(task)} ({refusal.Detail}): {refusal.Remedy}";
             if (!revision.Spec.Mode.IsJob)
-                state = After(state, [Change.Create(task with { NodeId = target.Id })]);
+                state = Apply(state, [Change.Create(task with { NodeId = target.Id })]);
         }
         return null;
     }
 
-    private static StateSnapshot After(StateSnapshot state, ImmutableArray<Change> changes) =>
+    private static StateSnapshot Apply(StateSnapshot state, ImmutableArray<Change> changes) =>
         StateStore.After(state, new Transaction { Changes = changes }, out var refusal)
         ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
 
     /// <summary>A slot that was scaled down keeps its data, but needs no resources or ports.</summary>
-    private bool IsScaledDown(ServiceTask trial) => !_state.SpecOf(trial).Mode.IsJob
-        && !_state.TasksOf(trial.ServiceId).Values.Any(
-            task => task.Slot == trial.Slot && task.Desired <= TaskState.Complete);
+    private bool IsScaledDown(ServiceTask simulated) => !_state.SpecOf(simulated).Mode.IsJob
+        && !_state.TasksOf(simulated.ServiceId).Values.Any(
+            task => task.Slot == simulated.Slot && task.Desired <= TaskState.Complete);
 
-    /// <summary>A removed service may be deployed again, and each slot then needs its volumes on one node.</summary>
+    /// <summary>The volumes that a removed service mounted with this one. A redeployment needs them together.</summary>
     private Volume[] CoMountedByRemovedServices(Volume copy)
     {
         var slots = copy.Slots.RemoveAll(slot => ServiceOf(copy, slot) is not null);
@@ -167,7 +165,7 @@ public sealed class MoveGroup
     private IEnumerable<ServiceTask> RunningTasks() =>
         _copies.SelectMany(copy => VolumeLocks.UsersOf(_state, copy)).DistinctBy(task => task.Id);
 
-    /// <summary>The tasks that mount the copy, and a trial task for each slot with data, even if scaled down.</summary>
+    /// <summary>The tasks that mount the copy, and a simulated task per slot with data, even if scaled down.</summary>
     private IEnumerable<ServiceTask> UsersOf(Volume copy) => _users.UsersOf(copy)
         .Concat(VolumeLocks.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
         .Concat(
@@ -175,11 +173,11 @@ public sealed class MoveGroup
             let dot = slot.LastIndexOf('.')
             let service = ServiceOf(copy, slot)
             where service is { Spec.Mode.IsPerNode: false }
-            let task = TrialTask(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
+            let task = SimulatedTask(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
             where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
             select task);
 
-    private static ServiceTask TrialTask(Service service, int slot) => new()
+    private static ServiceTask SimulatedTask(Service service, int slot) => new()
     {
         Id = new TaskId($"trial-{service.Id}-{slot}"), ServiceId = service.Id, Revision = service.TemplateRevision,
         Slot = slot, Status = new TaskStatus { State = TaskState.Assigned },

@@ -4,9 +4,9 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="NodeId">the id of the swarmnet node</param>
 internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
-/// <summary>Plans an import from Docker Swarm (<c>Old</c>) to swarmnet (<c>New</c>) so that each replica stays on the
-/// node that has its data. A local volume can exist under one name on several nodes, and the planner chooses among
-/// these copies. Variables named "node" hold a Swarm node ID, and those named "host" a swarmnet host name.</summary>
+/// <summary>Plans an import from Docker Swarm to swarmnet so that each replica (slot) stays on the node that has its
+/// data. Each node can have its own copy of a local volume, so the planner must choose which copy to use.</summary>
+/// <remarks>Variables named "node" contain a Swarm node ID, and those named "host" a swarmnet host name.</remarks>
 internal sealed class DataPlanner
 {
     private readonly ImportState _state;
@@ -33,9 +33,9 @@ internal sealed class DataPlanner
 
     public List<ImportFinding> Findings { get; } = [];
 
-    private OldSwarm Old => _state.Old;
+    private OldSwarm Swarm => _state.Old;
 
-    private NewCluster New => _state.New;
+    private NewCluster Swarmnet => _state.New;
 
     /// <inheritdoc cref="CutoverRecord.SlotNodes"/>
     public ImmutableArray<string> SlotNodesOf(OldService service) => [.. _slotNodes[service]];
@@ -43,21 +43,21 @@ internal sealed class DataPlanner
     public IReadOnlyList<string> HostsOf(OldService service) =>
         [.. _slotNodes[service].Select(_state.HostOf).OfType<string>().Distinct().Order(StringComparer.Ordinal)];
 
-    /// <summary>Whether volume bindings alone would not keep the service's tasks with their data.</summary>
+    /// <summary>Whether the service needs a placement constraint to stay with its data, beyond the bindings.</summary>
     public bool NeedsConstraint(OldService service) => HostsOf(service).Count > 0
-        && TaskStorage.Of(service, New).Any(storage => storage.Kind == StorageKind.HostPath
+        && TaskStorage.Of(service, Swarmnet).Any(storage => storage.Kind == StorageKind.HostPath
             || (storage is { Kind: StorageKind.Local, IsPerSlot: false } && HostsOf(service).Count > 1));
 
-    /// <summary>The node of each slot, or "" if unknown. A running task's node takes precedence over the cutover record
-    /// that an earlier import saved. Ended tasks only fill the remaining slots.</summary>
+    /// <summary>The node of each slot, or "" if unknown. A running task's node takes precedence over the node that an
+    /// earlier import stored in <c>service.Record</c>. Ended tasks only fill the remaining slots.</summary>
     private string[] NodesFromTasks(OldService service)
     {
-        var storages = TaskStorage.Of(service, New).Where(storage => storage.IsOnHost).ToList();
+        var storages = TaskStorage.Of(service, Swarmnet).Where(storage => storage.IsOnHost).ToList();
         if (service.IsGlobal || storages.Count == 0)
             return [];
         var slotNodes = service.Slots
             .Select(slot => service.Record?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
-        // During and after a cutover, only the record counts, unless the cutover is being rolled back.
+        // During and after a cutover, only the stored nodes count, unless the cutover is being rolled back (Returning).
         if (service.Record is { Phase: not CutoverPhase.Returning })
             return slotNodes;
         AssignRunningTasks(service, slotNodes, hasDataPerSlot: storages.Exists(storage => storage.IsPerSlot));
@@ -68,7 +68,7 @@ internal sealed class DataPlanner
 
     private void AssignRunningTasks(OldService service, string[] slotNodes, bool hasDataPerSlot)
     {
-        var running = Old.RunningOf(service);
+        var running = Swarm.RunningOf(service);
         foreach (var task in running.Where(task => task.Slot >= 1 && task.Slot <= slotNodes.Length))
             slotNodes[task.Slot - 1] = task.NodeId!;
         // Scaling down leaves gaps in Swarm's slots, but both systems number new tasks from 1.
@@ -76,13 +76,13 @@ internal sealed class DataPlanner
             if (hasDataPerSlot)
                 Block($"service {service.Name}", $"slot {task.Slot} has its own data, but new tasks get the slots 1 to "
                     + $"{slotNodes.Length}: scale the service to {task.Slot} replicas first");
-            else if (Array.IndexOf(slotNodes, "") is >= 0 and var free)
-                slotNodes[free] = task.NodeId!;
+            else if (Array.IndexOf(slotNodes, "") is >= 0 and var freeIndex)
+                slotNodes[freeIndex] = task.NodeId!;
     }
 
     private void AssignEndedTasks(OldService service, string[] slotNodes)
     {
-        foreach (var task in Old.NewestPerSlot(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
+        foreach (var task in Swarm.NewestPerSlot(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
             if (slotNodes.ElementAtOrDefault(task.Slot - 1) == "")
                 slotNodes[task.Slot - 1] = task.NodeId ?? "";
     }
@@ -97,14 +97,14 @@ internal sealed class DataPlanner
         var replicated = uses.FindAll(use => !use.Service.IsGlobal);
         var nodes = ChooseNodes(name, replicated);
         foreach (var node in nodes.Where(_state.IsReachable))
-            if (!New.HostsWith(name).Contains(_state.HostOf(node)))
-                Block(subject, $"it does not exist on node {Old.NodeName(node)}");
+            if (!Swarmnet.HostsWith(name).Contains(_state.HostOf(node)))
+                Block(subject, $"it does not exist on node {Swarm.NodeName(node)}");
         var hasSingleReplicaUser = replicated.Exists(use => use.Service.Replicas is not > 1);
         if (nodes is [var only])
             Bind(name, only, replicated);
         else if (nodes.Count > 1 && hasSingleReplicaUser)
             Block(subject, $"{ImportState.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
-                + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
+                + $"{NodeNames(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
         if (nodes.Count > 1 || uses.Exists(use => use.Service.IsGlobal))
             CheckPerNodeCopies(name, nodes);
         WarnOfOtherWriters(name);
@@ -119,53 +119,54 @@ internal sealed class DataPlanner
             return ApplyUserChoice(name, choice, nodes);
         if (nodes.Count == 0 && uses.Count > 0)
             return FindCopies(name);
-        if (nodes is [var used] && uses.Find(use => NodeOf(use).Length == 0) is { } idle)
-            CheckReplicaWithoutTask(name, idle, used);
+        if (nodes is [var usedNode] && uses.Find(use => NodeOf(use).Length == 0) is { } withoutTask)
+            CheckReplicaWithoutTask(name, withoutTask, usedNode);
         return nodes;
     }
 
     private List<string> ApplyUserChoice(string name, string choice, List<string> nodes)
     {
-        var chosen = Old.Nodes.Where(node => NameSearch.NameOf(node) == choice || node.Id == choice)
-            .MinBy(node => node.Status.State == "down"); // a host that rejoined also has a stale node
+        var chosen = Swarm.Nodes.Where(node => NameSearch.NameOf(node) == choice || node.Id == choice)
+            .MinBy(node => node.Status.State == "down"); // a host that rejoined is also listed under its old, down node
         if (chosen is not null && nodes.TrueForAll(node => node == chosen.Id))
             return [chosen.Id];
         Block($"volume {name}", chosen is null
             ? $"--volume names {choice}, which is not a node of the old swarm"
-            : $"--volume names {choice}, but Swarm uses the copy on {Names(nodes)}");
+            : $"--volume names {choice}, but Swarm uses the copy on {NodeNames(nodes)}");
         return nodes;
     }
 
     /// <summary>Blocks the import if a replica without a task may have its own data in an unused copy.</summary>
-    private void CheckReplicaWithoutTask(string name, VolumeUse idle, string used)
+    private void CheckReplicaWithoutTask(string name, VolumeUse replica, string usedNode)
     {
-        var subject = $"volume {name}";
-        if (New.HostsWith(name).Where(host => host != _state.HostOf(used)).ToList() is [_, ..] others)
-            Block(subject, $"{idle.Service.Name}.{idle.Slot} has no running task, and its data may be the copy on "
-                + $"{ImportState.Join(others)}: start it first, or let it share the copy in use with --volume "
-                + $"{name}={Old.NodeName(used)}");
+        var otherHosts = Swarmnet.HostsWith(name).Where(host => host != _state.HostOf(usedNode)).ToList();
+        if (otherHosts.Count > 0)
+            Block($"volume {name}",
+                $"{replica.Service.Name}.{replica.Slot} has no running task, and its data may be the copy on "
+                + $"{ImportState.Join(otherHosts)}: start it first, or let it share the copy in use with --volume "
+                + $"{name}={Swarm.NodeName(usedNode)}");
     }
 
-    /// <summary>Skips the containers of Swarm services other than jobs: <see cref="UnitLinks"/> checks those.</summary>
+    /// <summary>Warns of standalone and job containers. <see cref="UnitLinks"/> checks other Swarm services.</summary>
     private void WarnOfOtherWriters(string name)
     {
-        var writers = New.Engines.Containers.Where(container => !container.IsSwarmnet
-            && !Old.Services.Any(service => service.Id == container.ServiceId && !Old.IsJob(service))
+        var writers = Swarmnet.Engines.Containers.Where(container => !container.IsSwarmnet
+            && !Swarm.Services.Any(service => service.Id == container.ServiceId && !Swarm.IsJob(service))
             && container.Volumes.Any(mount => mount.Source == name && !mount.ReadOnly));
         foreach (var writer in writers)
             Findings.Add(ImportFinding.Warning(ImportRisks.SharedData, $"volume {name}",
                 $"container {writer.Name} on {writer.Host} also writes to it, and is not stopped"));
     }
 
-    /// <summary>Searches the nodes for an unused volume, because ended tasks do not show which copy is valid.</summary>
+    /// <summary>Locates a volume that no task uses now. Ended tasks do not show which copy is valid.</summary>
     private List<string> FindCopies(string name)
     {
-        var copies = New.HostsWith(name).Select(_state.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
-        var unreachable = Old.Nodes.Where(node => !_state.IsReachable(node.Id)).Select(node => node.Id).ToList();
+        var copies = Swarmnet.HostsWith(name).Select(_state.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
+        var unreachable = Swarm.Nodes.Where(node => !_state.IsReachable(node.Id)).Select(node => node.Id).ToList();
         if (copies.Count > 1 || unreachable.Count > 0)
         {
             Block($"volume {name}", "no task uses it now, and "
-                + (copies.Count > 1 ? $"it exists on {Names(copies)}" : $"it may exist on {Names(unreachable)}")
+                + (copies.Count > 1 ? $"it exists on {NodeNames(copies)}" : $"it may exist on {NodeNames(unreachable)}")
                 + $": choose the copy with --volume {name}=NODE");
             return [];
         }
@@ -181,14 +182,15 @@ internal sealed class DataPlanner
             if (NodeOf(use).Length == 0 || NodeOf(use) == node)
                 _slotNodes[use.Service][use.Slot - 1] = node;
             else
-                Block(subject, $"it is on {Old.NodeName(node)}, but other data of {use.Service.Name} is on "
-                    + Old.NodeName(NodeOf(use)));
+                Block(subject, $"it is on {Swarm.NodeName(node)}, but other data of {use.Service.Name} is on "
+                    + Swarm.NodeName(NodeOf(use)));
         if (_state.NewNode(node) is not { Description.Hostname: { } host } target)
             return; // CheckService reports the missing node
         CheckUnusedInSwarmnet(name, target.Id);
-        if (New.HostsWith(name).Where(other => other != host).ToList() is [_, ..] others)
+        var otherHosts = Swarmnet.HostsWith(name).Where(other => other != host).ToList();
+        if (otherHosts.Count > 0)
             Findings.Add(new(subject, $"the data on {host} is used, and the other copies, on "
-                + $"{ImportState.Join(others)}, are left alone"));
+                + $"{ImportState.Join(otherHosts)}, are left alone"));
         Bindings.Add(new(name, target.Id, host));
     }
 
@@ -196,8 +198,8 @@ internal sealed class DataPlanner
     /// imported. <c>UsedBy</c> holds task names of the form <c>SERVICE.SLOT</c>.</summary>
     private void CheckUnusedInSwarmnet(string name, string newNodeId)
     {
-        var imported = Old.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
-        foreach (var copy in New.VolumeRecordsOf(name))
+        var imported = Swarm.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
+        foreach (var copy in Swarmnet.VolumeRecordsOf(name))
             if (copy.Operation is { } operation)
                 Block($"volume {name}", $"it is {operation}");
             else if (copy.UsedBy.Any(task => copy.NodeId != newNodeId || !imported.Contains(task.Split('.')[0])))
@@ -205,11 +207,11 @@ internal sealed class DataPlanner
                     $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
     }
 
-    /// <summary>Blocks the import if a volume record in swarmnet could keep tasks from their node's copy.</summary>
+    /// <summary>Blocks the import if swarmnet already tracks the volume and might not mount a node's copy.</summary>
     private void CheckPerNodeCopies(string name, List<string> nodes)
     {
         var hosts = nodes.Select(_state.HostOf).ToList();
-        if (New.VolumeRecordsOf(name).FirstOrDefault(Conflicts) is { } other)
+        if (Swarmnet.VolumeRecordsOf(name).FirstOrDefault(Conflicts) is { } other)
             Block($"volume {name}", $"each node has its own copy, but swarmnet has another record of it on "
                 + $"{other.Node}, so tasks might not get those copies: see swarmnet volume ls");
         else
@@ -217,8 +219,8 @@ internal sealed class DataPlanner
 
         bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || !FitsHosts(copy);
 
-        // A per-node record that has slots must be on one of the hosts. A record that is not per node pins all tasks to
-        // its node, which must therefore be the only host.
+        // If a per-node copy is assigned to replicas, it must be on one of the hosts. Any other kind of copy pins all
+        // tasks to its node, which must therefore be the only host.
         bool FitsHosts(VolumeCopyDto copy) => copy.PerNode
             ? copy.Slots.Count == 0 || hosts.Contains(copy.Node)
             : nodes.Count == 1 && hosts.Contains(copy.Node);
@@ -227,13 +229,13 @@ internal sealed class DataPlanner
     private void CheckService(OldService service)
     {
         var subject = $"service {service.Name}";
-        var storages = TaskStorage.Of(service, New).DistinctBy(storage => storage.Mount).ToList();
+        var storages = TaskStorage.Of(service, Swarmnet).DistinctBy(storage => storage.Mount).ToList();
         foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.Renamed))
             Block(subject, $"the mount source {storage.Mount.Source} may get another value in swarmnet, where ids "
                 + "differ: use a fixed name, or one with .Service.Name, .Task.Slot or .Node.Hostname");
         if (!storages.Exists(storage => storage.IsOnHost))
             return;
-        var runningNodes = Old.RunningOf(service).Select(task => task.NodeId!);
+        var runningNodes = Swarm.RunningOf(service).Select(task => task.NodeId!);
         foreach (var node in _slotNodes[service].Concat(runningNodes).Where(node => node.Length > 0).Distinct())
             if (NodeProblem(service, node, storages.Exists(storage => storage.IsPerHostname)) is { } problem)
                 Block(subject, problem);
@@ -250,24 +252,24 @@ internal sealed class DataPlanner
     private string? NodeProblem(OldService service, string node, bool mountsByHostname)
     {
         if (!_state.IsReachable(node))
-            return $"its data is on {Old.NodeName(node)}, which " + (_state.HostOf(node) is null
+            return $"its data is on {Swarm.NodeName(node)}, which " + (_state.HostOf(node) is null
                 ? "is not a swarmnet node: join that host"
                 : "swarmnet cannot reach through Docker: see swarmnet node ls");
-        if (Old.RunningOf(service).Any(task => task.NodeId == node && LacksContainer(task)))
+        if (Swarm.RunningOf(service).Any(task => task.NodeId == node && LacksContainer(task)))
             return $"swarmnet's node {_state.HostOf(node)} does not have its container, so it may be "
                 + "another host with the same name, or the task has just ended";
-        if (mountsByHostname && _state.HostOf(node) != Old.NodeName(node))
-            return $"a mount uses the host name, and {Old.NodeName(node)} is {_state.HostOf(node)} "
+        if (mountsByHostname && _state.HostOf(node) != Swarm.NodeName(node))
+            return $"a mount uses the host name, and {Swarm.NodeName(node)} is {_state.HostOf(node)} "
                 + "in swarmnet";
         return null;
     }
 
     private bool LacksContainer(TaskDto task) => task.Status.State == "running"
-        && New.Engines.Containers.All(container => container.Id != task.Status.ContainerStatus?.ContainerId);
+        && Swarmnet.Engines.Containers.All(container => container.Id != task.Status.ContainerStatus?.ContainerId);
 
     private string NodeOf(VolumeUse use) => _slotNodes[use.Service][use.Slot - 1];
 
-    private string Names(IEnumerable<string> nodes) => ImportState.Join(nodes.Select(Old.NodeName));
+    private string NodeNames(IEnumerable<string> nodes) => ImportState.Join(nodes.Select(Swarm.NodeName));
 
     private void Block(string subject, string text) => Findings.Add(ImportFinding.Blocker(subject, text));
 

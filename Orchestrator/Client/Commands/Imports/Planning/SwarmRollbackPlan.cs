@@ -9,8 +9,8 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
 {
     public IReadOnlyList<string> Nodes => [.. Record.SlotNodes.Where(node => node.Length > 0).Distinct()];
 
-    /// <summary>Swarm's MaxReplicas setting. It is 1 if each replica has its own node, so that two replicas do not
-    /// share one node's volume while another node is unavailable.</summary>
+    /// <summary>The value for Swarm's MaxReplicas setting. It is 1 if each replica has its own node, so that two
+    /// replicas do not share one node's volume while another node is unavailable.</summary>
     public int? MaxPerNode => !IsPerSlot && Nodes.Count > 1 && Nodes.Count == Record.SlotNodes.Length ? 1 : null;
 
     /// <summary>Pins the tasks to the nodes with their data. Swarm's constraints have no "in" operator.</summary>
@@ -21,7 +21,7 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
         var many => nodes.Select(node => node.Id).Except(many).Select(id => $"node.id!={id}"),
     };
 
-    /// <summary>Swarm may schedule a slot on any of the active data nodes, for example after a task failure.</summary>
+    /// <summary>Checks the placement, because Swarm may put a replica on a node with another replica's data.</summary>
     /// <returns>a message about the first slot that is not on the node with its data; null if there is none</returns>
     public string? MisplacedSlot(OldSwarm old) => (
         from task in old.TasksOf(Old)
@@ -31,8 +31,8 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
         select $"Swarm put slot {task.Slot} on {old.NodeName(task.NodeId!)}, but its data is on {old.NodeName(nodeId)}")
         .FirstOrDefault();
 
-    /// <summary>Checks that the new tasks are running, so that removing the constraints moves nothing.</summary>
-    /// <returns>null if they are; otherwise the reason to wait</returns>
+    /// <summary>Checks that Swarm's new tasks are running, so that the constraints can be removed safely.</summary>
+    /// <returns>null if the tasks are running; otherwise the reason to wait</returns>
     public string? WaitReason(OldSwarm old)
     {
         var desired = old.TasksOf(Old).Where(task => task.DesiredState is "ready" or "running").ToList();
@@ -60,10 +60,9 @@ internal sealed record RollbackStep(OldService Old, CutoverRecord Record, bool I
     }
 }
 
-/// <summary>Plans a rollback from swarmnet to Docker Swarm, from any phase of a cutover or of an earlier rollback. It
-/// finds the swarmnet services to remove, and the node that now has the data of each replica slot.</summary>
-/// <remarks>In names, "Old" means Docker Swarm and "New" means swarmnet. A unit of migration is a stack, or a service
-/// outside a stack. A <see cref="Leftover"/> is a task or container that may still be writing data.</remarks>
+/// <summary>Plans the rollback of an import: services return from swarmnet (<c>New</c>) to Docker Swarm (<c>Old</c>).
+/// The plan lists the swarmnet services to remove, and the node that now has the data of each replica (slot). It can
+/// start from any phase of the import's cutover, or of an interrupted rollback.</summary>
 internal sealed class SwarmRollbackPlan
 {
     private readonly ImportState _state;
@@ -74,7 +73,7 @@ internal sealed class SwarmRollbackPlan
         var cutOver = state.ServicesOf(units).Where(service => service.Record is not null).ToList();
         Units = [.. cutOver.Select(service => service.CutoverUnit).Distinct()];
         ServicesToRemove =
-            [.. state.New.Services.Where(service => WasImported(service, cutOver) || IsInUnits(service))];
+            [.. state.New.Services.Where(service => WasImported(service, cutOver) || IsInPlannedStack(service))];
         Findings.AddRange(state.OtherClusterBlockers(cutOver));
         foreach (var service in cutOver)
             AddStep(service);
@@ -85,7 +84,7 @@ internal sealed class SwarmRollbackPlan
         Findings = [.. Findings.Distinct()];
     }
 
-    /// <summary>Those of the requested stacks that are at least partly cut over.</summary>
+    /// <summary>The requested stacks, and services outside a stack, that are at least partly cut over.</summary>
     public IReadOnlyList<string> Units { get; }
 
     public List<RollbackStep> Services { get; } = [];
@@ -102,7 +101,7 @@ internal sealed class SwarmRollbackPlan
         Services.Exists(step => step.Old.Name == service.Spec.Name)
         && ServicesToRemove.All(item => item.Id != service.Id));
 
-    /// <summary>The swarmnet tasks that may still be running, according to a newer read of the cluster.</summary>
+    /// <summary>The swarmnet tasks and containers that may still write data, in a refreshed cluster state.</summary>
     public IEnumerable<Leftover> SwarmnetLeftovers(NewCluster cluster)
     {
         var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
@@ -114,7 +113,7 @@ internal sealed class SwarmRollbackPlan
             hosts.Select(_state.HostOf).OfType<string>()).Distinct();
     }
 
-    /// <summary>The Swarm tasks that an interrupted cutover is still stopping. Swarm would start duplicates.</summary>
+    /// <summary>The tasks that an interrupted cutover is still stopping. A rollback now would duplicate them.</summary>
     /// <remarks>Unreachable nodes do not delay the rollback here, because swarmnet never ran the service.</remarks>
     public IEnumerable<Leftover> SwarmLeftovers(OldSwarm old, HostContainers engines)
     {
@@ -127,10 +126,10 @@ internal sealed class SwarmRollbackPlan
     private bool WasImported(ServiceDto service, List<OldService> cutOver) =>
         cutOver.Exists(original => _state.New.Service(original.Name) == service);
 
-    private bool IsInUnits(ServiceDto service) => StackNames.Of(service) is { } stack && Units.Contains(stack);
+    private bool IsInPlannedStack(ServiceDto service) => StackNames.Of(service) is { } stack && Units.Contains(stack);
 
-    private string? HostOf(string? newId) =>
-        _state.New.Nodes.FirstOrDefault(node => node.Id == newId)?.Description.Hostname;
+    private string? HostOf(string? nodeId) =>
+        _state.New.Nodes.FirstOrDefault(node => node.Id == nodeId)?.Description.Hostname;
 
     private void AddServiceFindings(List<OldService> cutOver, IEnumerable<OldService> notCutOver)
     {
@@ -142,7 +141,7 @@ internal sealed class SwarmRollbackPlan
                 Findings.Add(ImportFinding.InBothSystems(service));
     }
 
-    /// <summary>Reports the units that would stay in swarmnet, but share a network, name or data with these.</summary>
+    /// <summary>Reports stacks left in swarmnet that share a network, name or data with a rolled-back one.</summary>
     private void AddLinkFindings()
     {
         foreach (var link in UnitLinks.Of(_state))
@@ -157,7 +156,8 @@ internal sealed class SwarmRollbackPlan
 
     private void AddStep(OldService service)
     {
-        var (record, imported) = (service.Record!, _state.New.Service(service.Name));
+        var record = service.Record!;
+        var imported = _state.New.Service(service.Name);
         record = record with { Removed = [.. record.Removed.Union(ServicesToRemove.Select(item => item.Id))] };
         if (record.HasLeftSwarm || imported is not null) // otherwise swarmnet has not touched the data
             record = WithCurrentDataNodes(record, service, imported);
@@ -185,8 +185,8 @@ internal sealed class SwarmRollbackPlan
         };
     }
 
-    /// <summary>Uses the location of the volumes, which may have moved since the cutover. If none is found, falls
-    /// back to the node of the slot's last task, and then to the node in the cutover record.</summary>
+    /// <summary>Locates a replica's data by its volumes, which may have moved since the cutover. Without a volume, uses
+    /// the node of the slot's last task, or else the node in the cutover record.</summary>
     /// <returns>the id of the Swarm node that has the slot's data; empty if it has none</returns>
     private string DataNodeOf(OldService service, int slot, ServiceDto? imported)
     {
@@ -198,13 +198,13 @@ internal sealed class SwarmRollbackPlan
             return ""; // do not return earlier: DataHostsOf must report its blockers in these cases too
         if (hosts.Count == 0 && LastHostOf(imported, slot) is { } last)
             hosts.Add(last);
-        var id = service.Record!.SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
+        var nodeId = service.Record!.SlotNodes.ElementAtOrDefault(slot - 1) ?? "";
         if (hosts.Count > 1)
             return Block(subject, $"its volumes are on different nodes: {ImportState.Join(hosts)}");
         if (hosts is [var host])
-            id = _state.OldNode(host)?.Id ?? Block(subject, $"its data is now on {host}, which is not in the old "
+            nodeId = _state.OldNode(host)?.Id ?? Block(subject, $"its data is now on {host}, which is not in the old "
                 + "swarm: move it back with swarmnet volume move");
-        return id.Length == 0 ? "" : CheckDataNode(service, id, volumes);
+        return nodeId.Length == 0 ? "" : CheckDataNode(service, nodeId, volumes);
     }
 
     private string? LastHostOf(ServiceDto? imported, int slot) => HostOf(_state.New.Tasks
@@ -232,7 +232,7 @@ internal sealed class SwarmRollbackPlan
         return id;
     }
 
-    /// <summary>The hosts on which the slot's volume is active. Also reports the volume's blockers.</summary>
+    /// <summary>The hosts with the slot's current copy of the volume. Also reports what blocks the rollback.</summary>
     private IEnumerable<string> DataHostsOf(string volume, OldService service, int slot)
     {
         var subject = $"volume {volume}";
