@@ -35,7 +35,6 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     public static string NameOf(Service service) =>
         service.Spec.Name + (service.Namespace.Length == 0 ? "" : $" in namespace {service.Namespace}");
 
-    /// <summary>The arguments that name the service in a command.</summary>
     public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
 
     /// <summary>Reports a global service that has no task, which happens when no node is eligible.</summary>
@@ -59,7 +58,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
-        // A slot is one replica. A job has no replicas to keep ready, so only its crash loops are reported.
+        // A job has no replicas to keep ready, so only its crash loops are reported.
         var slots = service.Spec.Mode.IsJob ? [] : desired.GroupBy(task => task.SlotKey).ToList();
         var ready = slots.Count(slot => slot.Any(IsReady));
         var finding = crashLoop is null
@@ -87,7 +86,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
 
-    /// <summary>For an unready task: false if it is still starting normally, or was expected to exit.</summary>
+    /// <summary>Whether an unready task is a problem, rather than starting normally or exiting as expected.</summary>
     private bool IsStuck(ServiceTask task)
     {
         // An exit with code 0 and no restart is a problem only if the service has a domain or an ingress port.
@@ -96,7 +95,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 && (GatewayOptions.Domains.IsSet(service.Spec) || !service.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
-        // A volume operation excuses a slow start, but not the failures above.
+        // A slow start is expected while a backup, restore or move has locked the task's volume.
         return !WaitsForVolumeOperation(task) && FailsToStart(task);
     }
 
@@ -113,13 +112,13 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
     }
 
-    /// <summary>A backup, restore or move locks the volume, and reports its own timeouts and problems.</summary>
+    /// <summary>The backup, restore or move that the task waits for reports its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
         task.Suspension is not null || task.IsIsolated || VolumeLocks.EvictedByLock(task)
         || (state.IsUnplaced(task) && VolumeLocks.Interrupts(state, task) && IsAnyVolumeLocked(task));
 
     private bool IsAnyVolumeLocked(ServiceTask task) =>
-        state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(copy => copy.Lock is not null);
+        state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(volume => volume.Lock is not null);
 
     private string? CrashLoopOf(ServiceTask task)
     {
@@ -142,7 +141,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         var crashed = state.TasksOf(service.Id).Values.Where(task =>
             TaskEnds.HasFailed(task) && Restarts.RanStably(task)
             && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < FailureWindow
-            && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsOpen)));
+            && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsOpen))); // 0: not a job
         var worst = crashed.GroupBy(task => task.SlotKey).MaxBy(slot => slot.Count())?.ToList() ?? [];
         if (worst.Count < Defaults.CrashLoopFailures)
             return null;
@@ -159,7 +158,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return $"{name}: {task.Status.Error}";
         if (task.Status.State == TaskState.Complete)
             return $"{name} has exited with code 0";
-        var before = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        var before = task.Restart is { } restart ? state.Task(restart.Replaces) : null; // the task that it replaced
         if (before is { Status.Error.Length: > 0 })
             return $"{name}: {before.Status.Error}";
         if (before is { Status.State: TaskState.Complete })
@@ -178,9 +177,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (!state.IsUnplaced(task) || _explained++ >= MaxExplained)
             return DebugHint(service);
         _explainer ??= new Explainer(state, now);
-        var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Rejections;
+        var rejections = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Rejections;
         // Prefer the reason why the volume's node was rejected. The other nodes merely lack the volume.
-        var refusal = refusals.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
+        var refusal = rejections.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
             .FirstOrDefault();
         return refusal is null
             ? Explain(service)

@@ -2,11 +2,11 @@ namespace Orchestrator.NodeAgent.Runtime;
 
 public interface IVolumeRuntime
 {
-    /// <summary>The host directory with the volume's data; null if the volume is missing or has another id.</summary>
+    /// <summary>The host directory with the volume's data; null if the volume is missing or has another ID.</summary>
     /// <exception cref="RuntimeException">Rejected: the daemon cannot reach the data as a directory</exception>
     Task<string?> LocateVolumeAsync(VolumeReference volume, CancellationToken ct);
 
-    /// <summary>Creates an empty local volume with the id as its label, unless it exists with that id.</summary>
+    /// <summary>Creates an empty local volume that is labelled with the ID, unless it exists with that ID.</summary>
     /// <returns>the host directory for its data</returns>
     /// <exception cref="RuntimeException">Rejected: another volume has the name</exception>
     Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct);
@@ -14,7 +14,7 @@ public interface IVolumeRuntime
     /// <summary>The name of a running container, task or not, that mounts the volume; null if none does.</summary>
     Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct);
 
-    /// <summary>Deletes the volume and the stopped task containers that hold it. Succeeds if it is gone.</summary>
+    /// <summary>Deletes the volume and the stopped task containers that mount it. Succeeds if it is gone.</summary>
     /// <exception cref="RuntimeException">Rejected: a retry will not help</exception>
     Task RemoveVolumeAsync(VolumeReference volume, CancellationToken ct);
 

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// Manages scratch volumes (Kubernetes' emptyDir). Each is a plain directory, <c>ROOT/TASK/NAME</c>, and is not
 /// registered as a volume with the runtime. All methods are idempotent, so they can be retried after a crash.
 /// </summary>
-/// <param name="agentDirectory">ROOT is next to this directory, which a forced leave deletes while tasks run</param>
+/// <param name="agentDirectory">ROOT is outside it, because <c>leave --force</c> deletes it while tasks run</param>
 public sealed class ScratchVolumes(string agentDirectory)
 {
     private const UnixFileMode OwnerOnly = (UnixFileMode)0b111_000_000;
@@ -65,7 +65,7 @@ public sealed class ScratchVolumes(string agentDirectory)
         // Deleting a mount point also detaches the mounts on it in other namespaces.
         foreach (var entry in Directory.GetFileSystemEntries(directory))
             TaskFolder.Unmount(entry);
-        // The framework can delete neither names that are not UTF-8 nor trees deeper than PATH_MAX.
+        // Use rm, because .NET can delete neither names that are not UTF-8 nor trees deeper than PATH_MAX.
         var start = new ProcessStartInfo("/bin/rm", ["-rf", "--", directory]) { RedirectStandardError = true };
         var errors = new OutputTail();
         try

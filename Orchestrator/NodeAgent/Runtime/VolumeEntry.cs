@@ -19,16 +19,16 @@ internal sealed class VolumeEntry : IDisposable
         _handle = new SafeFileHandle(descriptor, ownsHandle: true);
         if (LibC.statx(descriptor, "", LibC.AT_EMPTY_PATH, LibC.STATX_BASIC_STATS, out _status) == 0)
             return;
-        var failure = Failure();
+        var failure = ErrnoException();
         _handle.Dispose();
         throw failure;
     }
 
-    public bool IsDirectory => Type == 4;
+    public bool IsDirectory => Type == 4; // S_IFDIR >> 12
 
-    public bool IsFile => Type == 8;
+    public bool IsFile => Type == 8; // S_IFREG >> 12
 
-    /// <summary>Like the other attributes, read once when the entry was opened.</summary>
+    /// <summary>The permission bits. Like the other attributes, they are read once, when the entry is opened.</summary>
     public UnixFileMode Mode => (UnixFileMode)(_status.Mode & 0xfff);
 
     public uint User => _status.User;
@@ -50,7 +50,7 @@ internal sealed class VolumeEntry : IDisposable
     public static VolumeEntry OpenRoot(string path)
     {
         var descriptor = LibC.openat(LibC.AT_FDCWD, LibC.CString(path), LibC.O_PATH | LibC.O_CLOEXEC);
-        return descriptor >= 0 ? new VolumeEntry(descriptor) : throw Failure();
+        return descriptor >= 0 ? new VolumeEntry(descriptor) : throw ErrnoException();
     }
 
     /// <summary>Opens a file or directory below the root. Missing directories get the root's owner and mode.</summary>
@@ -88,14 +88,14 @@ internal sealed class VolumeEntry : IDisposable
     public void SetOwnerAndMode(uint user, uint group, UnixFileMode mode)
     {
         if (LibC.fchownat(Descriptor, "", user, group, LibC.AT_EMPTY_PATH) != 0)
-            throw Failure();
+            throw ErrnoException();
         ChangeMode(mode);
     }
 
     public void ChangeMode(UnixFileMode mode)
     {
         if (LibC.chmod(HandlePath, (uint)mode) != 0)
-            throw Failure();
+            throw ErrnoException();
     }
 
     public void Dispose() => _handle.Dispose();
@@ -109,14 +109,14 @@ internal sealed class VolumeEntry : IDisposable
         var descriptor = LibC.openat(Descriptor, name, LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC);
         if (descriptor >= 0)
             return new VolumeEntry(descriptor);
-        return Errno.Last == Errno.ENOENT ? null : throw Failure();
+        return Errno.Last == Errno.ENOENT ? null : throw ErrnoException();
     }
 
     private VolumeEntry CreateDirectory(string name, VolumeEntry template)
     {
         var isNew = FileCalls.CreateDirectory(_handle, name, template.Mode);
         if (!isNew && Errno.Last != Errno.EEXIST)
-            throw Failure();
+            throw ErrnoException();
         var created = Open(name) ?? throw new IOException($"{name} was deleted while it was created");
         try
         {
@@ -136,7 +136,7 @@ internal sealed class VolumeEntry : IDisposable
     {
         var directory = LibC.opendir(HandlePath);
         if (directory == 0)
-            throw Failure();
+            throw ErrnoException();
         try
         {
             while (LibC.readdir(directory) is var entry and not 0)
@@ -146,7 +146,7 @@ internal sealed class VolumeEntry : IDisposable
                     yield return name;
             }
             if (Errno.Last != 0)
-                throw Failure();
+                throw ErrnoException();
         }
         finally
         {
@@ -156,5 +156,5 @@ internal sealed class VolumeEntry : IDisposable
 
     private static byte[] NameOf(nint entry) => [.. LibC.NameOf(entry), 0];
 
-    private static IOException Failure() => new(Errno.Message);
+    private static IOException ErrnoException() => new(Errno.Message);
 }

@@ -4,16 +4,16 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Stores a signed record of which cluster volume a local volume holds, and whether its data is current or stale.
-/// Managers rebuild their records from it after a cluster restore. Docker labels cannot change, so it is a file beside
+/// Stores signed metadata about this node's copy of a volume: its name, and whether it is current or was replaced.
+/// Managers rebuild their records from it after a cluster restore. Docker labels are immutable, so it is a file beside
 /// <c>_data</c>: hidden from containers, deleted with the volume, and independent of the daemon's state and runtime.
 /// </summary>
 internal static class VolumeIdentityFile
 {
     private const string Name = "swarmnet-identity";
-    private const string ForkPrefix = "fork=";
+    private const string RestorePrefix = "fork=";
 
-    /// <summary>The limit for the volume list that the node reports, which leaves room in its description.</summary>
+    /// <summary>Limits the reported volume list, so that the node's description stays below its size limit.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
 
     /// <summary>The size of a listed volume, without its name and identity.</summary>
@@ -60,7 +60,7 @@ internal static class VolumeIdentityFile
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,
         identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
-        + (identity.Fork is { } fork ? ForkPrefix + fork : "");
+        + (identity.Fork is { } restoreId ? RestorePrefix + restoreId : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
     {
@@ -75,14 +75,14 @@ internal static class VolumeIdentityFile
                 [var name, var id, var origin, var number, var state, var kind, var slots, var signature, var rest]
             || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var generation))
             return null;
-        var last = rest.Split('\n')[^1];
+        var trailer = rest.Split('\n')[^1];
         return new VolumeIdentity
         {
             Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             IsIncomplete = state == "incomplete", Signature = signature,
             Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
-            Fork = last.StartsWith(ForkPrefix, StringComparison.Ordinal) ? last[ForkPrefix.Length..] : null,
+            Fork = trailer.StartsWith(RestorePrefix, StringComparison.Ordinal) ? trailer[RestorePrefix.Length..] : null,
         };
     }
 }

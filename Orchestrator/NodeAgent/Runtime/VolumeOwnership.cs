@@ -15,10 +15,10 @@ internal static class VolumeOwnership
     private const UnixFileMode FileAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
     private const UnixFileMode DirectoryAccess = FileAccess | UnixFileMode.GroupExecute | UnixFileMode.SetGroup;
     private const UnixFileMode Others = UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
-    private const UnixFileMode Initial = (UnixFileMode)0b111_101_101;
+    private const UnixFileMode NewVolumeMode = (UnixFileMode)0b111_101_101;
     private const UnixFileMode Everyone = (UnixFileMode)0b111_111_111;
 
-    /// <summary>Applies the fsGroup once. The root is changed last, so the next call redoes a partial change.</summary>
+    /// <summary>Applies the fsGroup once. The root is changed last, so an interrupted run is repeated.</summary>
     /// <exception cref="RuntimeException">Rejected: a file cannot be changed</exception>
     public static Task ApplyGroupAsync(string directory, string name, int group, CancellationToken ct) =>
         Task.Factory.StartNew(
@@ -43,15 +43,14 @@ internal static class VolumeOwnership
         }
     }
 
-    /// <exception cref="IOException">it cannot be read</exception>
+    /// <exception cref="IOException">the directory cannot be read</exception>
     public static bool IsNew(string directory)
     {
         using var root = VolumeEntry.OpenRoot(directory);
-        return root is { Mode: Initial, IsEmpty: true };
+        return root is { Mode: NewVolumeMode, IsEmpty: true };
     }
 
-    /// <summary>Nothing has been written to the volume since the fsGroup was applied.</summary>
-    /// <exception cref="IOException">it cannot be read</exception>
+    /// <exception cref="IOException">the directory cannot be read</exception>
     public static bool IsEmptyWithGroup(string directory, int group)
     {
         using var root = VolumeEntry.OpenRoot(directory);
@@ -62,10 +61,13 @@ internal static class VolumeOwnership
     public static void MakeWorldWritable(string directory) => File.SetUnixFileMode(directory, Everyone);
 
     /// <summary>Also true if a database has since restricted the root to 0700 or 0750, as it needs to start.</summary>
-    private static bool HasGroupApplied(VolumeEntry root, uint group) =>
-        (root.Group == group && root.Mode.HasFlag(DirectoryAccess))
-        || ((root.Mode & (UnixFileMode.GroupWrite | Others)) == 0 && !root.IsEmpty
-            && (root.Group == group || RecordedGroupOf(root) == group));
+    private static bool HasGroupApplied(VolumeEntry root, uint group)
+    {
+        if (root.Group == group && root.Mode.HasFlag(DirectoryAccess))
+            return true;
+        var isRestricted = (root.Mode & (UnixFileMode.GroupWrite | Others)) == 0;
+        return isRestricted && !root.IsEmpty && (root.Group == group || RecordedGroupOf(root) == group);
+    }
 
     private static uint? RecordedGroupOf(VolumeEntry root)
     {

@@ -5,8 +5,8 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Syncs project files that a client has uploaded into a volume, but only if the volume is empty or has just
-/// an earlier upload. Uploads are never mixed with data, because a foreign file can break a database.</summary>
+/// <summary>Syncs project files that a client has uploaded into a volume, if the volume is empty or contains only an
+/// earlier upload. Uploads are never mixed with a task's data, because a stray file can break a database.</summary>
 /// <param name="directory">the volume's data directory</param>
 /// <param name="entries">the uploaded files, links and folders; each comes after its parent folder</param>
 internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntry> entries)
@@ -33,7 +33,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
         var manifest = ReadManifest();
         if (manifest[0] == _digest)
             return true;
-        if (FindUploaded(manifest) is not { } present)
+        if (ReadPreviousUpload(manifest) is not { } present)
             return false;
         var writer = new BundleWriter(directory, user, group);
         // Rewrite only the entries that differ: a running task may have an unchanged file open.
@@ -93,7 +93,7 @@ internal sealed class VolumePopulator(string directory, IReadOnlyList<BundleEntr
     }
 
     /// <returns>the entries of the last upload; null if a task has added, changed or deleted a file</returns>
-    private List<BundleEntry>? FindUploaded(string[] manifest)
+    private List<BundleEntry>? ReadPreviousUpload(string[] manifest)
     {
         var manifestFingerprints = manifest.Skip(1).ToHashSet(StringComparer.Ordinal);
         var found = new List<BundleEntry>();

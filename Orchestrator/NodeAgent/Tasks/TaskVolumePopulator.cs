@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Fills a container's volumes with uploads: files from a client's project, stored as secrets.</summary>
+/// <summary>Copies a client's uploaded project files, which are stored as secrets, into a task's volumes.</summary>
 internal sealed class TaskVolumePopulator(AgentContext agent)
 {
     /// <summary>Enough to succeed if another task has a file open only briefly.</summary>
@@ -14,7 +14,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly KeyedLock _volumes = new();
+    private readonly KeyedLock _syncLocks = new();
 
     public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
 
@@ -32,7 +32,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         {
             if (container.VolumeFor(secret) is not { } mount)
                 continue;
-            using var volumeLock = await _volumes.EnterAsync(mount.Source, ct);
+            using var syncLock = await _syncLocks.EnterAsync(mount.Source, ct);
             try
             {
                 var populator = await CreatePopulatorAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
@@ -64,7 +64,7 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         return true;
     }
 
-    /// <summary>Accepts any generation of the volume: the task's preparation has verified that it is current.</summary>
+    /// <summary>The maximum generation skips the staleness check, which the task's preparation has done.</summary>
     private async Task<VolumePopulator> CreatePopulatorAsync(
         TaskId startingTask, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {
@@ -74,22 +74,21 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         };
         if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
             throw new IOException("the volume does not exist");
-        var named = WithTargetNames(entries, mount);
+        var files = WithTargetNames(entries, mount);
         var mounted = SubpathsInUse(mount.Source, startingTask);
 
         // A container that is not a task may also have the volume's only file mounted.
-        if (named is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
+        if (files is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
             mounted.Add(file.Name);
-        return new VolumePopulator(path, named) { Mounted = mounted };
+        return new VolumePopulator(path, files) { Mounted = mounted };
     }
 
-    /// <param name="volume">its name in the engine</param>
-    private HashSet<string> SubpathsInUse(string volume, TaskId startingTask) =>
+    private HashSet<string> SubpathsInUse(string engineName, TaskId startingTask) =>
     [
         .. from task in Tasks()
            where task.Assignment.TaskId != startingTask && task.Status.State is TaskState.Starting or TaskState.Running
            from mount in task.Assignment.Template.AllContainers().SelectMany(container => container.Mounts)
-           where SubpathMounts.IsSubpath(mount) && EngineNames.Of(task.Assignment.Namespace, mount.Source) == volume
+           where SubpathMounts.IsSubpath(mount) && EngineNames.Of(task.Assignment.Namespace, mount.Source) == engineName
            select mount.Volume!.Subpath,
     ];
 

@@ -6,16 +6,16 @@ namespace Orchestrator.NodeAgent.Volumes;
 /// <summary>Finds the <c>VOLUME</c> paths of a task's images that have no mount, and so lose data. Pure.</summary>
 internal static class UncoveredVolumes
 {
-    public static ImmutableArray<string> Of(TaskRecord task, InspectResult.Seen seen)
+    public static ImmutableArray<string> Of(TaskRecord task, InspectResult.Seen inspected)
     {
-        if (!task.IsPod && seen.Container.AnonymousVolumes.IsEmpty)
+        if (!task.IsPod && inspected.Container.AnonymousVolumes.IsEmpty)
             return [];
-        var ofSidecars = new PodView(task, seen).StartedSidecars.SelectMany(
+        var sidecarPaths = new PodView(task, inspected).StartedSidecars.SelectMany(
             sidecar => ImageVolumes.Uncovered(sidecar.Spec.Container, sidecar.Seen?.AnonymousVolumes ?? []));
         return
         [
-            .. ImageVolumes.Uncovered(task.Assignment.Template.Container, seen.Container.AnonymousVolumes)
-                .Union(ofSidecars).Take(ImageVolumes.MaxPaths),
+            .. ImageVolumes.Uncovered(task.Assignment.Template.Container, inspected.Container.AnonymousVolumes)
+                .Union(sidecarPaths).Take(ImageVolumes.MaxPaths),
         ];
     }
 }

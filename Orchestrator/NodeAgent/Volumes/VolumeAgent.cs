@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Volumes;
 
-/// <summary>Removes volumes and writes their identity files for the managers, and keeps the node's volume list current.
-/// An identity file, stored beside the data, records whether this node's data is current or was replaced.</summary>
+/// <summary>Removes volumes and writes identity files on the managers' request, and keeps the volume list current.
+/// An identity file records whether this node's copy of a volume is current or was replaced.</summary>
 internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor monitor)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -107,7 +107,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
             };
         try
         {
-            // The runtime skips a replaced volume whose generation (data version) is newer. The maximum prevents that.
+            // The runtime skips a stale copy that has a higher generation than the request, so pass the maximum.
             await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
             LogRemoved(request.Volume.EngineName);
             return new VolumeRemovalResult { Removal = request.Id };

@@ -22,17 +22,15 @@ public sealed class DirectoryLock : IDisposable
         if (file.IsInvalid)
             throw Failed("open", path);
         if (LibC.flock(file, LibC.LOCK_EX | LibC.LOCK_NB) != 0)
-        {
             using (file)
                 throw Errno.Last == Errno.EAGAIN
                     ? InUse(directory, file)
                     : Failed("lock", path);
-        }
-        WriteHolder(file);
+        WriteProcessId(file);
         return new DirectoryLock(file);
     }
 
-    /// <summary>Closing is not enough: a child that is starting shares the descriptor until it calls exec.</summary>
+    /// <summary>Unlocks explicitly, because a forked child process shares the descriptor until it calls exec.</summary>
     public void Dispose()
     {
         if (!_file.IsClosed)
@@ -40,7 +38,7 @@ public sealed class DirectoryLock : IDisposable
         _file.Dispose();
     }
 
-    private static void WriteHolder(SafeFileHandle file)
+    private static void WriteProcessId(SafeFileHandle file)
     {
         // For diagnostics only: the lock does not depend on the file's content.
         var text = Encoding.ASCII.GetBytes(LibC.getpid().ToString(CultureInfo.InvariantCulture));

@@ -11,18 +11,18 @@ internal static class TwoWriterWarnings
     {
         if (spec.Mode.IsJob || WritableMounts.Of(spec.Template).FirstOrDefault(IsSharedData) is not { } mount)
             yield break;
-        var subject = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
+        var prefix = spec.Name.Length == 0 ? "" : $"{spec.Name}: ";
         var data = $"{(mount.Type == MountType.Bind ? "path" : "volume")} {mount.Source}";
         var isDatabase = DatabaseImages.IsDatabase(spec.Template.Container);
         if (isDatabase && IsRemoteVolume(mount) && !ExclusiveServices.IsOnePerSlot(spec))
-            yield return $"{subject}if its node is cut off, a second database server starts on the shared {data} while "
+            yield return $"{prefix}if its node is cut off, a second database server starts on the shared {data} while "
                 + $"the first one still runs: add --exclusive (label {ServiceOptions.Exclusive.Label})";
         foreach (var (name, policy) in new[] { ("update", spec.Update), ("rollback", spec.Rollback) })
             if (policy?.Order == UpdateOrder.StartFirst && isDatabase)
-                yield return $"{subject}the {name} order start-first would let two database servers write to {data}, "
+                yield return $"{prefix}the {name} order start-first would let two database servers write to {data}, "
                     + "so the old task stops first";
             else if (policy?.Order == UpdateOrder.StartFirst)
-                yield return $"{subject}with the {name} order start-first, the old and the new task write to {data} at "
+                yield return $"{prefix}with the {name} order start-first, the old and the new task write to {data} at "
                     + $"the same time, which corrupts a database. Use stop-first (--{name}-order, {name}_config.order "
                     + "in Compose, strategy Recreate in Kubernetes), or mount it read-only";
     }
@@ -30,7 +30,7 @@ internal static class TwoWriterWarnings
     private static bool IsRemoteVolume(Mount mount) => mount.Type == MountType.Volume
         && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null;
 
-    /// <summary>A source whose template has the task's ID or name is different for the replacement.</summary>
+    /// <summary>A source that is templated with the task's ID or name gives each task its own data.</summary>
     private static bool IsSharedData(Mount mount) => MountSources.MayContainData(mount.Source)
         && !mount.Source.Contains(".Task.ID", StringComparison.Ordinal)
         && !mount.Source.Contains(".Task.Name", StringComparison.Ordinal);

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>The volume checks of <c>swarmnet doctor</c>. A copy is a volume's data on one node. Pure.</summary>
+/// <summary>The checks of <c>swarmnet doctor</c> for each node's copy of a local volume. Pure.</summary>
 internal static class VolumeDiagnosis
 {
     private const string Check = "volumes";
@@ -43,21 +43,22 @@ internal static class VolumeDiagnosis
             return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                 $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
-        // Version 0.2 and earlier lack this ability.
+        // A Docker node with swarmnet 0.2 or earlier cannot check that a volume still exists.
         if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
             return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
                 "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
         return null;
     }
 
-    /// <summary>Docker volumes that the cluster state lacks. They may be the newest: never advise deletion.</summary>
+    /// <summary>Finds Docker volumes on the node that duplicate a volume whose tasks all use one other copy, and that
+    /// the cluster state does not know. They may have the newest data, so the advice is never to delete them.</summary>
     private static IEnumerable<Finding> UnknownCopies(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
         foreach (var found in node.Description.Volumes?.Volumes ?? [])
             if (found.IsLocal && !state.Volumes.ContainsKey($"{found.CopyOf}/{node.Key}/{found.Name}")
-                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current] // all tasks use one other copy
-                && !state.Volumes.StartingWith($"{current.Name}/").Any(row => row.Value.Id == found.Id))
+                && CurrentCopies.Of(state, found.CopyOf) is [{ IsBound: true } current]
+                && !state.Volumes.StartingWith($"{current.Name}/").Any(copy => copy.Value.Id == found.Id))
                 yield return new(Severity.Warn, Check, $"node {host} has an unused volume named {NameOf(current)}",
                     $"tasks use Docker volume {current.EngineName} on node {current.Hostname}, which may be older "
                     + "after a restore or an upgrade",

@@ -15,9 +15,9 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Volumes;
 
 /// <summary>
-/// The API for the local volumes of all nodes, whereas Docker's <c>/volumes</c> covers one engine. A copy is a volume's
-/// data on one node. A move transfers that data to another node. A reset makes tasks use an empty or another existing
-/// copy, and keeps the replaced copy, marked as stale.
+/// The API for the local volumes of all nodes, whereas Docker's <c>/volumes</c> covers one engine. A move transfers a
+/// node's copy of a volume to another node. A reset makes tasks use an empty copy or another existing one, and marks
+/// the replaced copy as stale without deleting it.
 /// </summary>
 internal sealed class VolumeEndpoints(ApiContext context)
 {
@@ -41,11 +41,11 @@ internal sealed class VolumeEndpoints(ApiContext context)
     private Task CancelMoveAsync(HttpContext http) => WriteMoveAsync(http, (manager, state) =>
         MoveRequests.Cancel(state, EngineNameOf(http, manager), NodeOf(http, state, "from"), manager.Time.GetUtcNow()));
 
-    /// <param name="decide">returns the changes to commit; the first must hold the <see cref="VolumeMove"/></param>
+    /// <param name="decide">returns the changes to commit; the first must contain the <see cref="VolumeMove"/></param>
     private async Task WriteMoveAsync(
         HttpContext http, Func<ManagerContext, StateSnapshot, ImmutableArray<Change>> decide)
     {
-        var manager = RequireMoves(http);
+        var manager = RequireMoveSupport(http);
         ImmutableArray<Change> changes = [];
         await manager.CommitAsync(state => changes = decide(manager, state), http.RequestAborted);
         var move = (VolumeMove)changes[0].Value!;
@@ -57,21 +57,21 @@ internal sealed class VolumeEndpoints(ApiContext context)
 
     private Task InspectMoveAsync(HttpContext http)
     {
-        var move = RequireMoves(http).State.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
+        var move = RequireMoveSupport(http).State.All(StoredKinds.VolumeMoves).GetValueOrDefault(http.RouteText("id"))
             ?? throw ApiException.Missing($"volume move {http.RouteText("id")} not found");
         return Respond.JsonAsync(http, VolumeMoveMapper.ToDto(move), VolumeJson.Wire.VolumeMoveDto);
     }
 
-    /// <summary>Covers all namespaces, and so is only for callers who may drain the node.</summary>
+    /// <summary>Lists a drain's moves in all namespaces, so the route requires permission to update nodes.</summary>
     private Task DrainMovesAsync(HttpContext http)
     {
-        var state = RequireMoves(http).State.Unscoped;
+        var state = RequireMoveSupport(http).State.Unscoped;
         return Respond.JsonAsync(
             http, VolumeMoveMapper.DrainOf(state, Lookups.Node(state, http.RouteText("id"))),
             VolumeJson.Wire.NodeVolumeMovesDto);
     }
 
-    private ManagerContext RequireMoves(HttpContext http) => RequireManager(http, Formats.Pods, "volume moves");
+    private ManagerContext RequireMoveSupport(HttpContext http) => RequireManager(http, Formats.Pods, "volume moves");
 
     private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) => SelectsCopy(http, node)
         ? writes.Remove(node, onlyStale: true, http.Argument("copy"))
@@ -93,7 +93,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var state = RequireManager(http).State;
         var volumes = NodeOf(http, state) is { } node ? state.VolumesOn(node.Id) : state.Volumes.Values;
-        IReadOnlyList<ClusterVolumeDto> list = [.. WithBackups(state, new VolumeView(state).Describe(volumes))];
+        IReadOnlyList<ClusterVolumeDto> list = [.. WithBackupStatus(state, new VolumeView(state).Describe(volumes))];
         return Respond.JsonAsync(http, list, VolumeJson.Wire.IReadOnlyListClusterVolumeDto);
     }
 
@@ -101,14 +101,14 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var manager = RequireManager(http);
         var (state, name) = (manager.State, EngineNameOf(http, manager));
-        var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
+        var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value))
             .FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
         if (new PendingReports(state, manager.Time.GetUtcNow()).UnreportedNodes is { Length: > 0 } nodes)
             volume.UnreportedNodes = [.. nodes.Select(node => node.Description.Hostname)];
-        return Respond.JsonAsync(http, WithBackups(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
+        return Respond.JsonAsync(http, WithBackupStatus(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
     }
 
-    private IEnumerable<ClusterVolumeDto> WithBackups(StateSnapshot state, IEnumerable<ClusterVolumeDto> volumes)
+    private IEnumerable<ClusterVolumeDto> WithBackupStatus(StateSnapshot state, IEnumerable<ClusterVolumeDto> volumes)
     {
         var (backups, now) = (new BackupCatalog(state), context.Time.GetUtcNow());
         return volumes.Select(volume => backups.StatusOf(state.Scope ?? "", volume.Name, now) is { } status

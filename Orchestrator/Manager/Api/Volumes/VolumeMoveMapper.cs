@@ -34,20 +34,20 @@ internal static class VolumeMoveMapper
         EndedAt = move.IsFinished ? move.PhaseSince : null,
     };
 
-    /// <summary>Names are qualified, because a drain concerns all namespaces.</summary>
+    /// <summary>The progress of a node's drain. Volume names include their namespace, as a drain spans all.</summary>
     public static NodeVolumeMovesDto DrainOf(StateSnapshot state, Node node)
     {
-        var request = Draining.MoveRequestOf(node);
+        var drainId = Draining.MoveRequestOf(node);
         return new()
         {
             Moves =
             [
                 .. MoveRecords.AllIn(state)
-                    .Where(move => move.Source == node.Id && (!move.IsFinished || move.Drain == request))
+                    .Where(move => move.Source == node.Id && (!move.IsFinished || move.Drain == drainId))
                     .OrderBy(move => move.Meta.CreatedAt)
                     .Select(move => ToDto(move) with { Volumes = [.. move.Volumes.Select(Qualified)] }),
             ],
-            Remaining = [.. DrainMoves.Remaining(state, node).Select(copy => Qualified(copy.Name))],
+            Remaining = [.. DrainMoves.Remaining(state, node).Select(volume => Qualified(volume.Name))],
         };
     }
 

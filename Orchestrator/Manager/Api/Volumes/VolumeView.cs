@@ -8,8 +8,8 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Maps volumes to DTOs. A named volume can have copies on several nodes, and each stored <see cref="Volume"/>
-/// is one copy. A copy is active unless it is stale (replaced by another) or being removed.</summary>
+/// <summary>Maps volumes to DTOs. Each <see cref="Volume"/> record is one node's copy of a named volume. A copy is
+/// active unless another copy has replaced it, which makes it stale, or it is being removed.</summary>
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
@@ -17,7 +17,7 @@ internal sealed class VolumeView(StateSnapshot state)
 
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);
 
-    /// <summary>The node reports the copy as stale, but the cluster state is from an earlier backup.</summary>
+    /// <summary>Whether the copy was replaced after the backup from which the cluster state was restored.</summary>
     public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
         .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
 

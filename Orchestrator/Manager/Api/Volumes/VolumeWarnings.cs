@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Volumes;
 /// <summary>Warns about the mounts of a service spec that may lose, split or share data unexpectedly. Pure.</summary>
 internal static class VolumeWarnings
 {
-    /// <param name="state">before the spec is stored</param>
+    /// <param name="state">the cluster state before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
         if (!spec.Template.HasMounts())
@@ -20,13 +20,13 @@ internal static class VolumeWarnings
         foreach (var warning in TwoWriterWarnings.Of(spec))
             yield return warning;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
-            foreach (var warning in OfScalingDown(state, old))
+            foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;
         // A service that mounts files of its project folder is pinned to the node that has them.
         if (HostPathPins.Of(state, spec) is { IsConfirmed: true } pin && state.Node(pin.NodeId) is { } node
             && !PlacementFit.Allows(node, spec))
         {
-            var path = new PathLocation(state, spec, pin);
+            var path = new PathLocation(state, spec, pin); // prints the path and its node
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
         }
         foreach (var warning in OfAnonymousVolumes(spec, old).Concat(OfNamedVolumes(state, spec, old)))
@@ -63,7 +63,7 @@ internal static class VolumeWarnings
         }
     }
 
-    private static IEnumerable<string> OfScalingDown(StateSnapshot state, Service service) =>
+    private static IEnumerable<string> OfRestoresInProgress(StateSnapshot state, Service service) =>
         state.TasksOf(service.Id).Values.Select(task => VolumeLocks.RestoredBy(state, task)).OfType<Volume>()
             .Select(copy => $"{VolumeLocks.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
                 + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
@@ -87,7 +87,7 @@ internal static class VolumeWarnings
         };
     }
 
-    /// <returns>a host that has the volume, if no allowed node has it</returns>
+    /// <returns>a node that has the volume, if the spec's constraints exclude all such nodes; otherwise null</returns>
     private static string? ExcludedHost(StateSnapshot state, ServiceSpec spec, string name)
     {
         var nodes = state.Nodes.Values.Where(node => node.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
@@ -96,10 +96,12 @@ internal static class VolumeWarnings
             : nodes.FirstOrDefault()?.Description.Hostname;
     }
 
-    private static string SharingWarning(StateSnapshot state, string key, string name) =>
-        (state.Volumes.StartingWith($"{key}/").FirstOrDefault(row => row.Value.IsBound).Value is { } pinned
-            && !VolumeFailover.IsClusterDefault(state)
-                ? $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files"
-                : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies")
-        + $". For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
+    private static string SharingWarning(StateSnapshot state, string key, string name)
+    {
+        var pinned = state.Volumes.StartingWith($"{key}/").FirstOrDefault(pair => pair.Value.IsBound).Value;
+        var problem = pinned is not null && !VolumeFailover.IsClusterDefault(state)
+            ? $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files"
+            : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies";
+        return problem + $". For one volume per replica, name it {name}-" + "{{.Task.Slot}}";
+    }
 }

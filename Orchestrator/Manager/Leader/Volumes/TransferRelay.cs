@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Leader.Volumes;
 internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
 
 /// <summary>
-/// One attempt to copy volumes between two nodes, relayed by the leader. Its steps get the total size, start the
-/// receiver, and copy the changes in incremental passes; the final pass runs after the tasks have stopped.
+/// Relays one attempt to copy volumes between two nodes through the leader. The steps are: measure the volumes, start
+/// the receiver, and copy the changes in rsync-like passes. The final pass runs after the tasks have stopped.
 /// </summary>
 internal sealed class TransferRelay : IAsyncDisposable
 {
@@ -51,10 +51,10 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
     {
-        await RunOrFailAsync(source, async () =>
+        await CatchErrorsAsync(source, async () =>
         {
             await using var sender = await streams.OpenAsync(source.Node, source.Request, _lifetime.Token);
-            await RunOrFailAsync(target, async () =>
+            await CatchErrorsAsync(target, async () =>
             {
                 await using var receiver = await streams.OpenAsync(target.Node, target.Request, _lifetime.Token);
                 await RunStepsAsync(new(source, sender), new(target, receiver));
@@ -83,17 +83,16 @@ internal sealed class TransferRelay : IAsyncDisposable
     {
         var last = new VolumeTransferFrame();
         await Task.WhenAll(
-            PumpAsync(sender, receiver, frame =>
+            CatchErrorsAsync(sender.End, () => ForwardFramesAsync(sender, receiver, frame =>
             {
                 last = frame;
                 UpdateStatus(status => status with { Bytes = frame.Bytes });
-            }),
-            PumpAsync(receiver, sender, _ => { }));
+            })),
+            CatchErrorsAsync(receiver.End, () => ForwardFramesAsync(receiver, sender, _ => { })));
         return last;
     }
 
-    private Task PumpAsync(
-        Peer from, Peer to, Action<VolumeTransferFrame> report) => RunOrFailAsync(from.End, async () =>
+    private async Task ForwardFramesAsync(Peer from, Peer to, Action<VolumeTransferFrame> onProgress)
     {
         for (var isDone = false; !isDone;)
         {
@@ -101,20 +100,21 @@ internal sealed class TransferRelay : IAsyncDisposable
             UpdateStatus(status => status with { ActiveAt = _clock.GetUtcNow() });
             isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
             if (frame.Kind == VolumeFrameKind.Data)
-                await RunOrFailAsync(
+                await CatchErrorsAsync(
                     to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _lifetime.Token).AsTask());
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
-                report(frame);
+                onProgress(frame);
             else
                 await FailAsync(
                     from.End, $"node {from.End.Hostname}: {frame.Error}", frame.Kind == VolumeFrameKind.Failed);
         }
-    });
+    }
 
     private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
-        RunOrFailAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
+        CatchErrorsAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
 
-    private async Task RunOrFailAsync(TransferEnd end, Func<Task> run)
+    /// <summary>Fails the transfer if the action has a connection error, and attributes it to the given node.</summary>
+    private async Task CatchErrorsAsync(TransferEnd end, Func<Task> run)
     {
         try
         {

@@ -20,10 +20,10 @@ internal sealed class VolumeMoveLoop(
     /// <summary>Polls quickly while tasks are stopped, because any delay adds downtime.</summary>
     private static readonly TimeSpan DowntimeInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The records of finished moves expire without a change of the state.</summary>
+    /// <summary>Polls for finished moves whose records have expired, because no state change signals that.</summary>
     private static readonly TimeSpan ExpiryInterval = TimeSpan.FromMinutes(1);
 
-    private static readonly TableSet Inputs = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
+    private static readonly TableSet WatchedTables = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
 
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
     private readonly Signal _stepEnded = new(clock);
@@ -56,23 +56,23 @@ internal sealed class VolumeMoveLoop(
             return new(DowntimeInterval, OnEnd: [_nextStepEnd]);
         if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
             return new(IdleInterval, OnEnd: [_nextStepEnd]);
-        return new(moves.Count > 0 ? ExpiryInterval : null, Inputs.IsAffectedBy);
+        return new(moves.Count > 0 ? ExpiryInterval : null, WatchedTables.IsAffectedBy);
     }
 
-    /// <summary>A drain's wait for a node can end without a state change, so it needs polling.</summary>
+    /// <summary>A drain's wait for a target node can time out without a state change, so it needs polling.</summary>
     private static bool HasWaitingDrain(StateSnapshot state) => state.Format >= Formats.Pods
         && state.VolumesByNode.Keys.Any(
             id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
 
-    private static IEnumerable<PrefetchedImage> ImagesOf(StateSnapshot state, Service service) =>
-        from view in service.Spec.ContainerViews()
-        let image = view.Template.Container.Image
-        where !PushedReference.IsPushed(image) // copied once a task waits for it
+    private static IEnumerable<PrefetchedImage> ImagesToPrefetch(StateSnapshot state, Service service) =>
+        from containerSpec in service.Spec.ContainerViews()
+        let image = containerSpec.Template.Container.Image
+        where !PushedReference.IsPushed(image) // it is in no registry, and is copied only once a task waits for it
         select new PrefetchedImage
         {
             Image = image,
             RegistryAuth = PullCredentials.For(state, service, image),
-            MayPull = ServiceOptions.Pull.Of(view) != PullPolicy.Never,
+            MayPull = ServiceOptions.Pull.Of(containerSpec) != PullPolicy.Never,
             Service = service.Id,
             Namespace = service.Namespace,
         };
@@ -107,7 +107,7 @@ internal sealed class VolumeMoveLoop(
         if (command == TransferCommand.Close && _transfers.Remove(id))
             await transfer!.DisposeAsync();
         if (!changes.IsEmpty && !await Loop.TryProposeAsync(proposer, changes, ct))
-            return true; // not committed: the command is not sent, and the next pass soon decides again
+            return true; // not committed: the command is not sent, and the next iteration decides again
         if (command == TransferCommand.Open)
             _transfers.Add(id, OpenTransfer(state, move));
         else if (command is not (TransferCommand.None or TransferCommand.Close))
@@ -118,22 +118,22 @@ internal sealed class VolumeMoveLoop(
     private TransferRelay OpenTransfer(StateSnapshot state, VolumeMove move)
     {
         var sources = MoveRecords.CopiesOn(state, move, move.Source);
-        var send = new VolumeTransferStreamRequest
+        var sendRequest = new VolumeTransferStreamRequest
         {
             Move = move.Id, Volumes = [.. sources.Select(VolumeReference.To)],
         };
-        var receive = send with
+        var receiveRequest = sendRequest with
         {
             IsReceiver = true,
             Volumes = [.. MoveRecords.CopiesOn(state, move, move.Target).Select(VolumeReference.To)],
             Images =
             [
                 .. new MoveGroup(state, sources, clock.GetUtcNow()).Services
-                    .SelectMany(service => ImagesOf(state, service)).Distinct(),
+                    .SelectMany(service => ImagesToPrefetch(state, service)).Distinct(),
             ],
         };
         return new(
-            streams, new(move.Source, move.SourceName, send), new(move.Target!.Value, move.TargetName, receive), clock,
-            _stepEnded.Set);
+            streams, new(move.Source, move.SourceName, sendRequest),
+            new(move.Target!.Value, move.TargetName, receiveRequest), clock, _stepEnded.Set);
     }
 }

@@ -4,16 +4,16 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>The volume information that an agent receives. Pure.</summary>
+/// <summary>Builds the volume part of the task assignments and removal requests that an agent receives. Pure.</summary>
 internal static class AssignedVolumes
 {
-    /// <summary>Rewrites each mount to the Docker volume that has the cluster volume's active data on the task's node.
-    /// The managers do this, so that agents of every version mount the right Docker volume.</summary>
+    /// <summary>Points each volume mount at the node's active copy of the volume, whose Docker name may differ. The
+    /// managers do this, so that agents of every version mount the right Docker volume.</summary>
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
         foreach (var (name, mount) in VolumeMounts.Of(state, task))
         {
-            var copies = state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(row => row.Value);
+            var copies = state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(pair => pair.Value);
             // An evicted task may still create its former volume. Label that one too, because an unlabelled volume
             // would look as if a user had created it.
             var volume = copies.FirstOrDefault(copy => copy.IsActive)
@@ -21,9 +21,9 @@ internal static class AssignedVolumes
             if (volume is null)
                 continue;
             var options = mount.Volume ?? new VolumeOptions();
-            var active = mount with
+            var rewritten = mount with
             {
-                Source = EngineNames.DisplayName(volume.EngineName), // the agent adds the prefix
+                Source = EngineNames.DisplayName(volume.EngineName), // the agent adds the namespace prefix
                 Volume = options with { Labels = options.Labels.SetItem(LabelNames.VolumeId, volume.Id) },
             };
             // The agent refuses to start a task whose required volume is missing.
@@ -34,7 +34,7 @@ internal static class AssignedVolumes
             {
                 Template = assignment.Template.MapContainers(container => container with
                 {
-                    Mounts = [.. container.Mounts.Select(item => item == mount ? active : item)],
+                    Mounts = [.. container.Mounts.Select(item => item == mount ? rewritten : item)],
                 }),
                 RequiredVolumes = isRequired
                     ? assignment.RequiredVolumes.Add(VolumeReference.To(volume))

@@ -7,25 +7,25 @@ namespace Orchestrator.Manager.Sessions.Volumes;
 /// <remarks>The message lists volumes to delete, and signed volume metadata to store for disaster recovery.</remarks>
 internal sealed class SessionVolumes(NodeId node)
 {
-    private VolumeRemovalSet _sent = new();
-    private object? _volumes;
-    private NodeDescription? _description;
-    private int _format;
+    private VolumeRemovalSet _lastSent = new();
+    private object? _lastVolumes;
+    private NodeDescription? _lastDescription;
+    private int _lastFormat;
 
     /// <returns>null if nothing has changed</returns>
     public VolumeRemovalSet? Next(StateSnapshot state, NodeDescription description)
     {
         var volumes = state.VolumesByNode.GetValueOrDefault(node.Value);
-        if (!description.Abilities.HasFlag(AgentAbilities.Volumes)
-            || (ReferenceEquals(volumes, _volumes) && ReferenceEquals(description, _description)
-                && state.Format == _format))
+        var isUnchanged = ReferenceEquals(volumes, _lastVolumes) && ReferenceEquals(description, _lastDescription)
+            && state.Format == _lastFormat;
+        if (!description.Abilities.HasFlag(AgentAbilities.Volumes) || isUnchanged)
             return null;
-        (_volumes, _description, _format) = (volumes, description, state.Format);
-        var set = new VolumeRemovalSet
+        (_lastVolumes, _lastDescription, _lastFormat) = (volumes, description, state.Format);
+        var message = new VolumeRemovalSet
         {
             Removals = AssignedVolumes.RemovalsOn(state, node),
             Identities = VolumeIdentities.UpdatesFor(state, node, description),
         };
-        return Canonical.Same(set, _sent) ? null : _sent = set;
+        return Canonical.Same(message, _lastSent) ? null : _lastSent = message;
     }
 }

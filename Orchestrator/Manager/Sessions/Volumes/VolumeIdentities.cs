@@ -7,9 +7,9 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>
-/// Issues and verifies volume identities: signed metadata that a node stores beside its copy of a volume. Managers that
-/// were restored from a backup use it to find the newest copy, which has the highest generation. The signature prevents
-/// a compromised worker, or a host of another cluster, from claiming to have that copy. Pure.
+/// Signs and verifies the metadata (<see cref="VolumeIdentity"/>) that a node stores beside its copy of a volume. After
+/// a cluster restore, the managers use it to find the newest copy, which has the highest generation. The signature
+/// prevents a compromised worker, or a host of another cluster, from claiming to have that copy. Pure.
 /// </summary>
 internal static class VolumeIdentities
 {
@@ -34,7 +34,7 @@ internal static class VolumeIdentities
                    Identity = identity with
                    {
                        Successor = SuccessorOf(state, copy),
-                       Fork = state.Cluster?.Forks.LastOrDefault()?.Id, // the last cluster restore
+                       Fork = state.Cluster?.Forks.LastOrDefault()?.Id, // the ID of the last cluster restore
                    },
                },
         ];
@@ -85,7 +85,7 @@ internal static class VolumeIdentities
     }
 
     private static IEnumerable<Volume> CopiesOf(StateSnapshot state, string name) =>
-        state.Volumes.StartingWith($"{name}/").Select(storedCopy => storedCopy.Value);
+        state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value);
 
     private static bool IsAuthentic(StateSnapshot state, VolumeIdentity identity) =>
         CryptographicOperations.FixedTimeEquals(

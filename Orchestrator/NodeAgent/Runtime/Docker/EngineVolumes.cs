@@ -4,6 +4,7 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
+/// <summary>Manages named volumes through the Docker Engine API, as <see cref="IVolumeRuntime"/> specifies.</summary>
 internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 {
     private const int MaxIdLength = 16;
@@ -17,7 +18,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         var listed = await client.RequestAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
         return VolumeIdentityFile.WithinLimit(
         [
-            .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(Read)
+            .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(ToEngineVolume)
                 .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)
                 .Take(VolumeInventory.MaxVolumes),
         ]);
@@ -75,13 +76,11 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
     }
 
-    /// <inheritdoc cref="IVolumeRuntime.LocateVolumeAsync"/>
     public async Task<string?> LocateAsync(VolumeReference volume, CancellationToken ct) =>
-        await client.FindVolumeAsync(volume.EngineName, ct) is { } found && volume.Matches(Read(found))
+        await client.FindVolumeAsync(volume.EngineName, ct) is { } found && volume.Matches(ToEngineVolume(found))
             ? DirectoryOf(found)
             : null;
 
-    /// <inheritdoc cref="IVolumeRuntime.CreateVolumeAsync"/>
     public async Task<string> CreateAsync(VolumeReference volume, CancellationToken ct)
     {
         var request = new Engine.VolumesCreateParameters
@@ -89,16 +88,15 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             Name = volume.EngineName, Driver = "local",
             Labels = new Dictionary<string, string> { [LabelNames.VolumeId] = volume.Id },
         };
-        // The engine responds with an existing volume of that name, but after its restart without the labels.
+        // If the volume exists, the engine returns it, but omits its labels after an engine restart. So inspect it.
         var created = await client.RequestAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
         created = await client.FindVolumeAsync(volume.EngineName, ct) ?? created;
-        return volume.Id.Length > 0 && Read(created).Id == volume.Id
+        return volume.Id.Length > 0 && ToEngineVolume(created).Id == volume.Id
             ? DirectoryOf(created)
             : throw new RuntimeException(
                 RuntimeFailure.Rejected, $"another Docker volume is already named {volume.EngineName}");
     }
 
-    /// <inheritdoc cref="IVolumeRuntime.FindVolumeUserAsync"/>
     public async Task<string?> FindUserAsync(VolumeReference volume, CancellationToken ct)
     {
         var users = await client.QueryContainersAsync(
@@ -106,7 +104,6 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         return users.Select(NameOf).FirstOrDefault();
     }
 
-    /// <inheritdoc cref="IVolumeRuntime.RemoveVolumeAsync"/>
     public async Task RemoveAsync(
         VolumeReference volume, Func<string, CancellationToken, Task> removeContainer, CancellationToken ct)
     {
@@ -114,7 +111,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             return;
         var users = await client.QueryContainersAsync(
             new() { All = true, Filters = Filters.Of(("volume", [volume.EngineName])) }, ct);
-        if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign)
+        if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign) // not a task
             throw new RuntimeException(
                 RuntimeFailure.Rejected, $"container {NameOf(foreign)} uses the volume; remove that container first");
         if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
@@ -126,7 +123,6 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
             RemovalTimeout, ct);
     }
 
-    /// <inheritdoc cref="IVolumeRuntime.WatchVolumesAsync"/>
     public async Task WatchAsync(Action changed, CancellationToken ct)
     {
         await using var stream = await client.OpenAsync(
@@ -144,7 +140,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
     }
 
-    /// <summary>The engine mounts a volume with a device only while a container uses it.</summary>
+    /// <summary>Rejects a volume with a device, because the engine mounts it only while a container uses it.</summary>
     private static string DirectoryOf(Engine.VolumeResponse volume)
     {
         if (volume.Driver != "local" || volume.Options?.ContainsKey("device") == true)
@@ -156,12 +152,12 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     }
 
     private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct) =>
-        await client.FindVolumeAsync(name, ct) is { } found ? Read(found) : null;
+        await client.FindVolumeAsync(name, ct) is { } found ? ToEngineVolume(found) : null;
 
     private static string NameOf(Engine.ContainerListResponse container) =>
         container.Names?.FirstOrDefault()?.TrimStart('/') ?? container.ID;
 
-    private static EngineVolume Read(Engine.VolumeResponse volume)
+    private static EngineVolume ToEngineVolume(Engine.VolumeResponse volume)
     {
         var driver = new DriverConfig
         {

@@ -22,7 +22,7 @@ internal sealed class VolumeSetup(EngineClient client)
     public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
     {
         var located = ImmutableArray.CreateBuilder<HostVolume>();
-        foreach (var mount in task.Container.Mounts.Where(entry => IsNeeded(task, entry)))
+        foreach (var mount in task.Container.Mounts.Where(mount => IsNeeded(task, mount)))
         {
             var needsChange = NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount);
             var volume = await FindOrCreateAsync(mount, ct);
@@ -34,7 +34,7 @@ internal sealed class VolumeSetup(EngineClient client)
             }
             else if (Directory.Exists(volume.Mountpoint))
                 located.Add(new HostVolume(mount, volume.Mountpoint, NeedsMode(mount, volume),
-                    NeedsGroup(task, mount) || MustKeepGroup(task, mount, volume.Mountpoint)));
+                    NeedsGroup(task, mount) || MustReapplyGroup(task, mount, volume.Mountpoint)));
             else if (needsChange)
                 throw new RuntimeException(RuntimeFailure.Rejected,
                     $"cannot set the group or mode of volume {EngineNames.DisplayName(mount.Source)}: "
@@ -61,8 +61,8 @@ internal sealed class VolumeSetup(EngineClient client)
     private static bool NeedsGroup(RuntimeTask task, Mount mount) =>
         task.Privileges.FsGroup is not null && !mount.ReadOnly;
 
-    /// <summary>Mounting an empty volume, even read-only, copies the image's owner and resets the fsGroup.</summary>
-    private static bool MustKeepGroup(RuntimeTask task, Mount mount, string directory)
+    /// <summary>Docker gives an empty volume the image's owner and group, even if it is mounted read-only.</summary>
+    private static bool MustReapplyGroup(RuntimeTask task, Mount mount, string directory)
     {
         var hasGroup = false;
         if (task is { Pod: not null, Privileges.FsGroup: { } group })

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// planted. Like the kubelet, this class therefore opens each subpath and bind-mounts the open handle on the host. The
 /// engine then mounts this staging mount into the container.
 /// </summary>
-/// <param name="root">holds a record file per container ID, and a tmpfs with the staging mounts per container name.
+/// <param name="root">has a state file per container ID, and a tmpfs with the staging mounts per container name.
 /// Those mounts expose the data of volumes, so nothing here may ever be deleted recursively</param>
 internal sealed class VolumeSubpaths(string root)
 {
@@ -24,7 +24,7 @@ internal sealed class VolumeSubpaths(string root)
     public string PinDirectoryOf(string containerName) => Path.Combine(root, containerName);
 
     /// <summary>Creates a container, and records its subpaths.</summary>
-    /// <param name="isEmulated">the engine lacks subpaths; otherwise the staging directory is an empty string</param>
+    /// <param name="isEmulated">true if the engine has no subpath support, so that staging mounts are needed</param>
     /// <exception cref="RuntimeException">Rejected: the subpaths cannot be emulated</exception>
     public async Task<string> CreateAsync(
         RuntimeTask task, ImmutableArray<HostVolume> volumes, bool isEmulated, Func<Task<string>> create)
@@ -37,12 +37,12 @@ internal sealed class VolumeSubpaths(string root)
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine
-        var staging = isEmulated ? PinDirectoryOf(task.Name) : "";
+        var staging = isEmulated ? PinDirectoryOf(task.Name) : ""; // an empty path means no staging mounts
         try
         {
             RejectOnIoError(() => CreatePlaceholders(staging, accessible.Length));
             var id = await create();
-            RejectOnIoError(() => SaveRecord(id, staging, accessible));
+            RejectOnIoError(() => SaveState(id, staging, accessible));
             return id;
         }
         catch
@@ -56,9 +56,9 @@ internal sealed class VolumeSubpaths(string root)
     /// <exception cref="RuntimeException">Rejected: a subpath is invalid, or contains a link</exception>
     public void Prepare(string containerId)
     {
-        if (Load(containerId) is not { } record)
+        if (LoadState(containerId) is not { } record)
             return;
-        var staging = record.Text("pins");
+        var staging = record.Text("pins"); // the staging directory; empty if the engine mounts the subpaths itself
         foreach (var (index, (volume, subpath)) in record.All("volume").Zip(record.All("subpath")).Index())
             try
             {
@@ -78,13 +78,13 @@ internal sealed class VolumeSubpaths(string root)
     /// <summary>Runs after the container was removed.</summary>
     public void Release(string containerId)
     {
-        if (Load(containerId) is not { } record)
+        if (LoadState(containerId) is not { } record)
             return;
         RemoveStaging(record.Text("pins"));
         File.Delete(Path.Combine(root, containerId));
     }
 
-    private FieldFile? Load(string containerId) =>
+    private FieldFile? LoadState(string containerId) =>
         containerId.All(char.IsAsciiHexDigit) && Path.Combine(root, containerId) is var path && File.Exists(path)
             ? FieldFile.Load(path)
             : null;
@@ -104,7 +104,7 @@ internal sealed class VolumeSubpaths(string root)
             Directory.CreateDirectory($"{staging}/{index}");
     }
 
-    private void SaveRecord(string containerId, string staging, HostVolume[] volumes)
+    private void SaveState(string containerId, string staging, HostVolume[] volumes)
     {
         for (var index = 0; staging.Length > 0 && index < volumes.Length; index++)
             Directory.Delete($"{staging}/{index}"); // Prepare replaces this placeholder with the mount

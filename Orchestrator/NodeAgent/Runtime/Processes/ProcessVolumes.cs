@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>The named volumes of a host without Docker: directories with a file <c>id</c> and <c>_data</c>.</summary>
+/// <summary>The named volumes of a host without Docker. Each is a directory with <c>id</c> and <c>_data/</c>.</summary>
 internal sealed class ProcessVolumes(string root, TimeProvider time)
 {
     private const int MaxNameLength = 255;
@@ -21,7 +21,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     private readonly Signal _changed = new(time);
 
     /// <exception cref="RuntimeException">Rejected: the name is invalid</exception>
-    internal string DataOf(string name) => IsName(name)
+    internal string DataOf(string name) => IsValidName(name)
         ? Path.Combine(root, name, Data)
         : throw new RuntimeException(
             RuntimeFailure.Rejected,
@@ -30,7 +30,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
 
     internal EngineVolume? Find(string name)
     {
-        if (!IsName(name) || !Directory.Exists(DataOf(name)))
+        if (!IsValidName(name) || !Directory.Exists(DataOf(name)))
             return null;
         var id = ReadId(name);
         return new EngineVolume
@@ -52,15 +52,17 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     internal void Require(RuntimeTask task)
     {
         foreach (var volume in task.RequiredVolumes)
-            if (Find(volume.EngineName) is var found && !volume.Matches(found))
-            {
-                _changed.Set();
-                throw new RuntimeException(
-                    RuntimeFailure.Pending, EngineVolumes.MissingMessage(volume, task.NodeId, found));
-            }
+        {
+            var found = Find(volume.EngineName);
+            if (volume.Matches(found))
+                continue;
+            _changed.Set();
+            throw new RuntimeException(
+                RuntimeFailure.Pending, EngineVolumes.MissingMessage(volume, task.NodeId, found));
+        }
     }
 
-    /// <exception cref="RuntimeException">Rejected: a volume is no longer the one that was planned</exception>
+    /// <exception cref="RuntimeException">Rejected: a volume was deleted or replaced since preparation</exception>
     internal void Verify(ImmutableArray<MountPlan> mounts)
     {
         foreach (var mount in mounts)
@@ -79,7 +81,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
                 return found;
             Directory.CreateDirectory(root, OwnerOnly);
             DurableFile.FlushDirectory(Path.GetDirectoryName(root)!);
-            // The data directory makes it a volume. It comes last, so that a crash leaves no partial volume.
+            // A volume exists once its data directory does. Create that last, so that a crash leaves no partial volume.
             Directory.CreateDirectory(path, OwnerOnly);
             DurableFile.Replace(Path.Combine(path, IdFile), Encoding.UTF8.GetBytes(id));
             CreateData(DataOf(name));
@@ -96,7 +98,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         File.SetUnixFileMode(path, DataMode); // regardless of the daemon's umask
     }
 
-    /// <summary>Makes the volume disappear at once. <see cref="DeleteDetached"/> frees its space.</summary>
+    /// <summary>Removes the volume atomically by renaming it. <see cref="DeleteDetached"/> frees its space.</summary>
     internal void Detach(string name)
     {
         lock (_lock)
@@ -136,6 +138,6 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         }
     }
 
-    private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength
+    private static bool IsValidName(string name) => name.Length is > 0 and <= MaxNameLength
         && char.IsAsciiLetterOrDigit(name[0]) && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-');
 }

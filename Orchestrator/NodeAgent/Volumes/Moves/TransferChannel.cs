@@ -19,15 +19,15 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A call that blocks for longer has hung, and must count as a stall.</summary>
+    /// <summary>Keep-alives stop after this time, so that the manager detects a hung system call as a stall.</summary>
     private static readonly TimeSpan KeepAliveLimit = TimeSpan.FromMinutes(30);
 
-    private readonly byte[] _unsent = new byte[VolumeTransferFrame.MaxDataBytes];
+    private readonly byte[] _writeBuffer = new byte[VolumeTransferFrame.MaxDataBytes];
     private readonly TransferFrameReader _frames = new(stream);
     private FrameBatch _batch = new();
     private FrameBatch _batchInFlight = new();
-    private Task _writing = Task.CompletedTask;
-    private int _unsentLength;
+    private Task _pendingWrite = Task.CompletedTask;
+    private int _bufferedBytes;
     private ReadOnlyMemory<byte> _unread;
     private long _reportedAt;
 
@@ -38,13 +38,12 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     /// <summary>Sends the frame at once, possibly ahead of written data that has not been flushed.</summary>
     public void Send(VolumeTransferFrame frame) => Wait(SendAsync(frame));
 
-    /// <inheritdoc cref="Send"/>
     public async Task SendAsync(VolumeTransferFrame frame)
     {
         _batch.Add(frame);
-        await _writing;
+        await _pendingWrite;
         BeginWrite();
-        await _writing;
+        await _pendingWrite;
     }
 
     /// <summary>Shows the manager that the step has not stalled. Throws if the attempt has ended.</summary>
@@ -97,14 +96,15 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     {
         while (!buffer.IsEmpty)
         {
-            var count = Math.Min(buffer.Length, _unsent.Length - _unsentLength);
-            buffer[..count].CopyTo(_unsent.AsSpan(_unsentLength));
+            var count = Math.Min(buffer.Length, _writeBuffer.Length - _bufferedBytes);
+            buffer[..count].CopyTo(_writeBuffer.AsSpan(_bufferedBytes));
             buffer = buffer[count..];
-            if ((_unsentLength += count) == _unsent.Length)
+            _bufferedBytes += count;
+            if (_bufferedBytes == _writeBuffer.Length)
                 EndDataFrame();
             if (_batch.Length < BatchBytes)
                 continue;
-            Wait(_writing);
+            Wait(_pendingWrite);
             BeginWrite();
         }
     }
@@ -112,9 +112,9 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     public override void Flush()
     {
         EndDataFrame();
-        Wait(_writing);
+        Wait(_pendingWrite);
         BeginWrite();
-        Wait(_writing);
+        Wait(_pendingWrite);
     }
 
     private async Task KeepAliveAsync(PeriodicTimer timer)
@@ -126,17 +126,17 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
 
     private void EndDataFrame()
     {
-        if (_unsentLength > 0)
-            _batch.Add(new VolumeTransferFrame { Data = _unsent.AsMemory(0, _unsentLength) });
-        _unsentLength = 0;
+        if (_bufferedBytes > 0)
+            _batch.Add(new VolumeTransferFrame { Data = _writeBuffer.AsMemory(0, _bufferedBytes) });
+        _bufferedBytes = 0;
     }
 
-    /// <summary>The previous write must have ended.</summary>
+    /// <summary>Swaps the two batches and sends the filled one. The previous write must have ended.</summary>
     private void BeginWrite()
     {
         (_batch, _batchInFlight) = (_batchInFlight, _batch);
         _batch.Clear(maxKeptBufferBytes: int.MaxValue);
-        _writing = stream.WriteAsync(_batchInFlight.Written, ct).AsTask();
+        _pendingWrite = stream.WriteAsync(_batchInFlight.Written, ct).AsTask();
     }
 
     private void Wait(Task task)
@@ -144,7 +144,7 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
         if (!task.IsCompleted)
         {
             task = task.WaitAsync(StallTimeout, clock, ct);
-            // A task's own wait spins and yields first, which costs whole time slices on a busy host.
+            // Task.Wait spins and yields before it blocks, which costs whole time slices on a busy host.
             using var ended = new ManualResetEventSlim(initialState: false, spinCount: 0);
             task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(ended.Set);
             ended.Wait(CancellationToken.None);

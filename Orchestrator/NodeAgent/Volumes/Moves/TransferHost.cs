@@ -3,8 +3,8 @@ using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Volumes.Moves;
 
-/// <summary>What the sender and the receiver of a volume transfer need from their node.</summary>
-/// <param name="ScratchDirectory">for the sender's index</param>
+/// <summary>Gives the sender and the receiver of a volume move access to their node's volumes and images.</summary>
+/// <param name="ScratchDirectory">where the sender keeps its temporary list of the receiver's files</param>
 internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, string ScratchDirectory)
 {
     /// <summary>The bytes that must stay free on a file system of the given size.</summary>
@@ -15,7 +15,7 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
         await Runtime.LocateVolumeAsync(volume, ct)
         ?? throw new RuntimeException(RuntimeFailure.Rejected, $"volume {volume.Name} was deleted");
 
-    /// <summary>A container outside the cluster's control may use a volume whose tasks have stopped.</summary>
+    /// <summary>Fails if the volume is in use: an unmanaged container may run after the tasks have stopped.</summary>
     /// <returns>the volume's directory</returns>
     public async Task<string> LocateUnusedAsync(VolumeReference volume, CancellationToken ct) =>
         await Runtime.FindVolumeUserAsync(volume, ct) is { } user
@@ -23,7 +23,7 @@ internal sealed record TransferHost(IVolumeRuntime Runtime, TimeProvider Clock, 
                 RuntimeFailure.Rejected, $"container {user} uses volume {volume.Name}: stop that container first")
             : await LocateAsync(volume, ct);
 
-    /// <returns>the directories of the volumes, which may exist from an earlier attempt</returns>
+    /// <summary>Pulls the images, creates any missing volumes, and returns the volumes' directories.</summary>
     public async Task<string[]> PrepareAsync(VolumeTransferStreamRequest request, CancellationToken ct)
     {
         if (Runtime is DockerRuntime docker)

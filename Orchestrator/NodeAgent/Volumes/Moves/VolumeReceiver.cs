@@ -10,8 +10,7 @@ internal sealed class VolumeReceiver(
 {
     private const int SpaceCheckBytes = 4 << 20;
 
-    /// <summary>The average disk overhead of a file or directory.</summary>
-    private const int BytesPerFile = 2048;
+    private const int AverageOverheadBytesPerFile = 2048;
 
     private static readonly VolumeTransferFrame Done = new() { Kind = VolumeFrameKind.Done };
 
@@ -25,17 +24,17 @@ internal sealed class VolumeReceiver(
             throw new InvalidDataException("the transfer did not begin with its start command");
         _directories = channel.Wait(host.PrepareAsync(request, ct));
         // The directories are opened only once, so that this attempt cannot write to a later volume of the same name.
-        var (roots, readable) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
+        var (roots, syncHandles) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
         try
         {
             roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
-            readable.AddRange(roots.Select(TreeCalls.OpenForReading)); // for FlushFileSystem
-            SendExistingFiles(roots, start);
+            syncHandles.AddRange(roots.Select(TreeCalls.OpenForReading)); // syncfs needs a readable handle
+            CheckSpaceAndSendIndex(roots, start);
             for (var isFinal = false; !isFinal;)
             {
                 foreach (var root in roots)
                     isFinal = new TreeReceiver(root, channel.Reader, OnProgress).Run();
-                channel.KeepAliveDuring(() => readable.ForEach(TreeCalls.FlushFileSystem));
+                channel.KeepAliveDuring(() => syncHandles.ForEach(TreeCalls.FlushFileSystem));
                 foreach (var volume in isFinal ? request.Volumes : [])
                     channel.Wait(host.LocateUnusedAsync(volume, ct)); // fails if a container uses the volume
                 channel.Send(Done);
@@ -43,17 +42,17 @@ internal sealed class VolumeReceiver(
         }
         finally
         {
-            foreach (var handle in roots.Concat(readable))
+            foreach (var handle in roots.Concat(syncHandles))
                 handle.Dispose();
         }
     }
 
-    private void SendExistingFiles(List<SafeFileHandle> roots, VolumeTransferFrame start)
+    private void CheckSpaceAndSendIndex(List<SafeFileHandle> roots, VolumeTransferFrame start)
     {
         using var present = new TreeSummary();
         roots.ForEach(root => present.AddTree(root, _ => channel.ReportProgress(0)));
         var files = start.Files - present.Files;
-        RequireSpace(start.Bytes - present.Bytes + (files * BytesPerFile), files);
+        RequireSpace(start.Bytes - present.Bytes + (files * AverageOverheadBytesPerFile), files);
         foreach (var root in roots)
             TreeSender.WriteIndex(root, channel.Writer, host.Clock, _ => channel.ReportProgress(0));
         channel.Flush();
@@ -63,10 +62,11 @@ internal sealed class VolumeReceiver(
     private void OnProgress(int bytes)
     {
         channel.ReportProgress(0); // shows the manager that the transfer has not stalled
-        if ((_bytesSinceCheck += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)
+        _bytesSinceCheck += Math.Max(bytes, AverageOverheadBytesPerFile);
+        if (_bytesSinceCheck < SpaceCheckBytes)
             return;
         _bytesSinceCheck = 0;
-        RequireSpace(0, 0);
+        RequireSpace(bytes: 0, files: 0);
     }
 
     /// <summary>Keeps a reserve free, so that a move cannot fill the disk that the node's other tasks use.</summary>

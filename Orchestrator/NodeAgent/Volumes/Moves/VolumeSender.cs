@@ -48,9 +48,9 @@ internal sealed class VolumeSender(
         foreach (var volume in volumes)
         {
             using var root = TreeCalls.OpenRoot(channel.Wait(host.LocateAsync(volume, ct)));
-            summary.AddTree(root, Report);
+            summary.AddTree(root, ReportBytesRead);
         }
-        // Filling this disk would stop the daemon.
+        // The index files must fit on the daemon's disk, because a full disk would stop the daemon.
         var needed = (summary.Files * IndexBytesPerFile) + (summary.Bytes / DataBytesPerIndexByte);
         return DiskSpace.Of(host.ScratchDirectory)?.FreeBytes < needed
             ? throw new IOException($"{host.ScratchDirectory} needs {Amounts.OfBytes(needed)} of free space")
@@ -62,7 +62,7 @@ internal sealed class VolumeSender(
         (old.Position, _bytesRead) = (0, 0);
         using var reader = new BinaryReader(old, Encoding.UTF8, leaveOpen: true);
         using var index = TruncateForWriting(next);
-        var pass = new TreePass(host.Clock, Report) { IsFinal = isFinal };
+        var pass = new TreePass(host.Clock, ReportBytesRead) { IsFinal = isFinal };
         foreach (var volume in volumes)
         {
             using var root = TreeCalls.OpenRoot(
@@ -76,5 +76,5 @@ internal sealed class VolumeSender(
             channel.Wait(host.LocateUnusedAsync(volume, ct));
     }
 
-    private void Report(int bytes) => channel.ReportProgress(_bytesRead += bytes);
+    private void ReportBytesRead(int bytes) => channel.ReportProgress(_bytesRead += bytes);
 }

@@ -26,7 +26,7 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
             RunAsync(stream, channel => new VolumeSender(host!, request.Volumes, channel, ct).Run(), ct);
     }
 
-    /// <summary>The previous receiver has ended before this one responds, so it cannot write later.</summary>
+    /// <summary>Cancels and awaits the move's previous receiver first, so that it cannot write later.</summary>
     private async Task ReceiveAsync(VolumeTransferStreamRequest request, NodeStream stream, CancellationToken ct)
     {
         var current = new ActiveReceiver();
@@ -36,15 +36,15 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
             _receivers.TryGetValue(request.Move, out previous);
             _receivers[request.Move] = current;
         }
-        using var scope = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var cts = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
         {
             previous?.Superseded.TrySetResult();
             await (previous?.Ended.Task ?? Task.CompletedTask);
             var work = RunAsync(
-                stream, channel => new VolumeReceiver(host!, request, channel, scope.Token).Run(), scope.Token);
+                stream, channel => new VolumeReceiver(host!, request, channel, cts.Token).Run(), cts.Token);
             if (await Task.WhenAny(work, current.Superseded.Task) != work)
-                await scope.CancelAsync();
+                await cts.CancelAsync();
             await work;
         }
         finally

@@ -13,9 +13,9 @@ internal static class TreeCalls
 {
     private const int SeekData = 3;
     private const int SeekHole = 4;
-    private const int PunchAndKeepSize = 3;
-    private const uint WriteWithoutWaiting = 2;
-    private const uint WriteAndWait = 7;
+    private const int PunchAndKeepSize = 3; // FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE
+    private const uint WriteWithoutWaiting = 2; // SYNC_FILE_RANGE_WRITE
+    private const uint WriteAndWait = 7; // SYNC_FILE_RANGE_WAIT_BEFORE | _WRITE | _WAIT_AFTER
 
     public static SafeFileHandle OpenRoot(string path) =>
         Handle(LibC.openat(LibC.AT_FDCWD, LibC.CString($"{path}/."), LibC.O_PATH | LibC.O_CLOEXEC), "open");
@@ -84,7 +84,7 @@ internal static class TreeCalls
     {
         Span<long> fields = stackalloc long[32];
         Check(LibC.statfs(PathOf(file), fields), "identify the file system");
-        return (uint)fields[0] is 0xef53 or 0x58465342 or 0x9123683e or 0xf2f52010;
+        return (uint)fields[0] is 0xef53 or 0x58465342 or 0x9123683e or 0xf2f52010; // f_type, in the order listed above
     }
 
     /// <summary>Flushes dirty pages. That write-protects their mappings, so the kernel sees the next write.</summary>
@@ -99,7 +99,7 @@ internal static class TreeCalls
     public static void FlushFileSystem(SafeFileHandle readable) =>
         Check(LibC.syncfs(readable), "flush the file system");
 
-    /// <returns>false if the file system has no holes</returns>
+    /// <returns>false if the file system does not support holes</returns>
     public static bool PunchHole(SafeFileHandle file, long offset, int length) =>
         LibC.fallocate(Fd(file), PunchAndKeepSize, offset, length) == 0
         || (Errno.Last == Errno.EOPNOTSUPP ? false : throw Failure("punch a hole"));
@@ -115,7 +115,6 @@ internal static class TreeCalls
         return descriptor < 0 && Errno.Last == Errno.EEXIST ? null : Handle(descriptor, "create the file");
     }
 
-    /// <summary>Creates an empty regular file, a FIFO, a socket or a device.</summary>
     public static void CreateNode(SafeFileHandle parent, string name, uint type, ulong device) =>
         Check(LibC.mknodat(Fd(parent), Bytes(name), type | TreeStatus.OwnerAccess, device), "create the file");
 

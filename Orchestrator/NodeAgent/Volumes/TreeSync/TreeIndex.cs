@@ -4,17 +4,17 @@ internal enum TreeEntryKind : byte
 {
     Directory = 0,
 
-    /// <summary>The first name of a regular file. No two such entries share an inode on the receiver.</summary>
+    /// <summary>A regular file at its first path. No two such entries share an inode on the receiver.</summary>
     File = 1,
 
     Special = 2,
 
-    /// <summary>A further name of a file with hard links.</summary>
+    /// <summary>A hard link to a file that came earlier in the index.</summary>
     Link = 3,
 }
 
 /// <param name="Depth">1 for the root's children; 0 ends the index</param>
-/// <param name="Stamp">inode, size and times of the file when sent; default if these could miss a change</param>
+/// <param name="Stamp">the file's inode, size and times when sent; default if a change might not alter them</param>
 internal readonly record struct TreeEntry(int Depth, string Name, TreeEntryKind Kind, TreeStamp Stamp);
 
 internal readonly record struct TreeBlock(long Offset, int Length, UInt128 Hash);
@@ -103,7 +103,7 @@ internal sealed class TreeIndex
         var depth = reader.ReadCount(Entry.Depth + 1);
         Entry = depth > 0
             ? new(depth, reader.ReadName(), (TreeEntryKind)reader.ReadByte(),
-                new(reader.ReadUInt64(), reader.ReadInt64(), reader.ReadTime(), reader.ReadTime()))
+                new TreeStamp(reader.ReadUInt64(), reader.ReadInt64(), reader.ReadTime(), reader.ReadTime()))
             : default;
         if (depth > 0)
             NextBlock();

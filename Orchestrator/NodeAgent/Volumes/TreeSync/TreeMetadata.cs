@@ -8,7 +8,7 @@ internal static class TreeMetadata
     private const int MaxAttributes = 4096;
     private const string AclPrefix = "system.posix_acl_";
 
-    /// <param name="buffer">of <see cref="TreeWire.BlockBytes"/>, the kernel's limit for attributes</param>
+    /// <param name="buffer"><see cref="TreeWire.BlockBytes"/> long, which is the kernel's limit for attributes</param>
     public static void Send(BinaryWriter writer, SafeFileHandle file, TreeStatus status, byte[] buffer)
     {
         writer.Write(status.Mode);
@@ -16,7 +16,7 @@ internal static class TreeMetadata
         writer.Write(status.Group);
         writer.WriteTime(status.Accessed);
         writer.WriteTime(status.Stamp.Modified);
-        // ACLs come last, because they may take away the write permission that the others need.
+        // ACLs come last, because they may take away the write permission needed to set other attributes.
         foreach (var name in NamesOf(file, buffer).OrderBy(IsAcl))
             if (TreeCalls.GetAttribute(file, name, buffer) is { } value)
             {
@@ -33,10 +33,10 @@ internal static class TreeMetadata
         var status = TreeCalls.StatusOf(file);
         if (status.Type != (mode & TreeStatus.TypeMask))
             throw TreeWire.Invalid("the metadata is for another type of file");
-        // First, because a change of owner clears the set-user-ID bit and file capabilities.
+        // Set the owner first, because chown clears the set-user-ID bit and file capabilities.
         if ((status.User, status.Group) != (user, group))
             TreeCalls.SetOwner(file, user, group);
-        // Also removes the ACL that a new file inherited from its directory.
+        // Remove the existing attributes, including any ACL that a new file inherited from its directory.
         foreach (var name in NamesOf(file, buffer))
             TreeCalls.RemoveAttribute(file, name);
         for (var count = 0; reader.ReadText() is { Length: > 0 } name; count++)
@@ -53,7 +53,7 @@ internal static class TreeMetadata
 
     private static bool IsAcl(string name) => name.StartsWith(AclPrefix, StringComparison.Ordinal);
 
-    /// <summary>The others, such as SELinux labels, belong to the host or its file system.</summary>
+    /// <summary>Other attributes, such as SELinux labels, belong to the host or its file system.</summary>
     private static bool IsCopied(string name) => IsAcl(name) || name is "security.capability" or "security.NTACL"
         || name.StartsWith("user.", StringComparison.Ordinal) || name.StartsWith("trusted.", StringComparison.Ordinal);
 }

@@ -3,8 +3,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 
 /// <summary>
-/// Applies the instructions of a <see cref="TreeSender"/> to a tree that nothing else writes to. Whatever the input,
-/// it changes nothing outside that tree: it resolves single names only, and follows no link. Synchronous.
+/// Applies the rsync-like instructions of a <see cref="TreeSender"/> to a directory tree that has no other writer. No
+/// input can escape the tree, because paths are resolved one component at a time, without following links. Synchronous.
 /// </summary>
 /// <param name="progress">called for each instruction and each verified file with the bytes to be written; throws to
 /// end the pass</param>
@@ -41,7 +41,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
 
     private void ApplyDirectory(SafeFileHandle directory)
     {
-        GrantAccess(directory);
+        GrantOwnerAccess(directory);
         while ((TreeOperation)input.ReadByte() is var operation and not TreeOperation.Close)
         {
             var name = input.ReadName();
@@ -97,14 +97,14 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
             PatchFile(parent, name);
             return;
         }
-        GrantAccess(content); // a default ACL may have narrowed the mode
+        GrantOwnerAccess(content); // a default ACL may have narrowed the mode
         ApplyContent(content);
     }
 
     private void PatchFile(SafeFileHandle parent, string name)
     {
         using var file = Open(parent, name, TreeStatus.RegularFile);
-        GrantAccess(file);
+        GrantOwnerAccess(file);
         using var content = TreeCalls.OpenForWriting(file);
         ApplyContent(content);
     }
@@ -164,7 +164,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         TreeMetadata.Apply(input, file, _buffer);
     }
 
-    /// <param name="remaining">the unread path components of the hard link's target, below the directory</param>
+    /// <param name="remaining">how many path components of the hard link's target are still to be read</param>
     private void ApplyLink(SafeFileHandle parent, string name, SafeFileHandle directory, int remaining)
     {
         var next = input.ReadName();
@@ -190,17 +190,18 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         var isDirectory = TreeCalls.StatusOf(file).Type == TreeStatus.Directory;
         if (isDirectory)
         {
-            GrantAccess(file);
+            GrantOwnerAccess(file);
             foreach (var child in TreeCalls.List(file))
                 Delete(file, child, depth + 1);
         }
         TreeCalls.Unlink(parent, name, isDirectory);
     }
 
-    /// <summary>A daemon that is not root cannot write to a read-only file. The metadata restores the mode.</summary>
-    private static void GrantAccess(SafeFileHandle file)
+    /// <summary>Lets a non-root daemon write to a read-only file. The sender's mode is applied afterwards.</summary>
+    private static void GrantOwnerAccess(SafeFileHandle file)
     {
-        if (TreeCalls.StatusOf(file).Mode is var mode && (mode & TreeStatus.OwnerAccess) != TreeStatus.OwnerAccess)
+        var mode = TreeCalls.StatusOf(file).Mode;
+        if ((mode & TreeStatus.OwnerAccess) != TreeStatus.OwnerAccess)
             TreeCalls.SetMode(file, mode | TreeStatus.OwnerAccess);
     }
 

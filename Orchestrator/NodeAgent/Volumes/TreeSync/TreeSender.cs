@@ -15,7 +15,7 @@ internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
 /// <summary>
 /// One rsync-like pass over a directory tree that may be changing. It walks the tree in sorted order and compares it
 /// with <c>old</c>, the index of the receiver's files. The differences go to <c>output</c>, and the updated index goes
-/// to <c>index</c>. A file is skipped if its stamp (inode, size, mtime and ctime) is unchanged. Synchronous.
+/// to <c>index</c>. A file is skipped if its inode, size, mtime and ctime (<see cref="TreeStamp"/>) match. Synchronous.
 /// </summary>
 internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter output, TreePass pass) : IDisposable
 {
@@ -24,10 +24,10 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private readonly List<string> _path = [];
 
     /// <summary>By device and inode: a hard-linked file's first path, and the number of its unvisited links.</summary>
-    private readonly Dictionary<(ulong, ulong), (string Path, uint Unseen)> _links = [];
+    private readonly Dictionary<(ulong, ulong), (string Path, uint Unseen)> _hardLinks = [];
 
     /// <summary>How many directories of the current path the receiver has entered. It skips unchanged ones.</summary>
-    private int _entered;
+    private int _receiverDepth;
 
     private bool _tracksMappedWrites;
 
@@ -47,7 +47,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             _tracksMappedWrites = TreeCalls.TracksMappedWrites(root);
             _summary.Add(0, "", status);
             VisitChildren(root);
-            Close(root, status);
+            CloseDirectory(root, status);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -66,23 +66,23 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         foreach (var name in TreeCalls.List(directory))
         {
             while (old.Entry.Depth == depth && string.CompareOrdinal(old.Entry.Name, name) < 0)
-                DeleteOld();
+                SendDeletion();
             _path.Add(name);
             TreeWire.RequireDepth(depth);
             pass.Progress(0);
-            // If the file has just vanished, its old entry remains, and a later call of DeleteOld removes it.
+            // If the file has just vanished, its old entry remains, and a later call of SendDeletion removes it.
             using (var file = TreeCalls.Find(directory, name))
                 if (file is not null)
                     Visit(file, name, depth);
             _path.RemoveAt(depth - 1);
         }
         while (old.Entry.Depth == depth)
-            DeleteOld();
+            SendDeletion();
     }
 
-    private void DeleteOld()
+    private void SendDeletion()
     {
-        Begin(TreeOperation.Delete, old.Entry.Name, old.Entry.Depth);
+        WriteOperation(TreeOperation.Delete, old.Entry.Name, old.Entry.Depth);
         old.SkipSubtree();
     }
 
@@ -91,8 +91,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         var cutoff = pass.Clock.GetUtcNow() - pass.MinStampAge;
         var status = TreeCalls.StatusOf(file);
         _summary.Add(depth, name, status);
-        var original = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
-        var kind = original is not null ? TreeEntryKind.Link : KindOf(status);
+        var linkTarget = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
+        var kind = linkTarget is not null ? TreeEntryKind.Link : KindOf(status);
         if (OldIndexIsAt(name, depth) && old.Entry.Kind != kind)
             old.SkipSubtree(); // an entry that changed its kind is sent as a new one
         var wasSent = OldIndexIsAt(name, depth);
@@ -114,8 +114,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             SendDirectory(file, status, isUnchanged);
         else if (kind == TreeEntryKind.Special)
             SendSpecial(file, status);
-        else if (original is not null)
-            SendLink(original);
+        else if (linkTarget is not null)
+            SendLink(linkTarget);
     }
 
     private bool OldIndexIsAt(string name, int depth) => old.Entry.Depth == depth && old.Entry.Name == name;
@@ -141,38 +141,38 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     {
         if (status.Links < 2)
             return null;
-        if (!_links.Remove(status.Identity, out var first))
-            _links.Add(status.Identity, (string.Join('/', _path), status.Links - 1));
+        if (!_hardLinks.Remove(status.Identity, out var first))
+            _hardLinks.Add(status.Identity, (string.Join('/', _path), status.Links - 1));
         else if (first.Unseen > 1)
-            _links.Add(status.Identity, first with { Unseen = first.Unseen - 1 });
+            _hardLinks.Add(status.Identity, first with { Unseen = first.Unseen - 1 });
         return first.Path;
     }
 
     private void SendDirectory(SafeFileHandle directory, TreeStatus status, bool isUnchanged)
     {
         if (!isUnchanged)
-            Enter(_path.Count);
+            EnterDirectories(_path.Count);
         VisitChildren(directory);
-        if (_entered < _path.Count)
+        if (_receiverDepth < _path.Count)
             return;
-        Close(directory, status);
-        _entered--;
+        CloseDirectory(directory, status);
+        _receiverDepth--;
     }
 
     private void SendSpecial(SafeFileHandle file, TreeStatus status)
     {
-        Begin(TreeOperation.Special, _path[^1], _path.Count);
+        WriteOperation(TreeOperation.Special, _path[^1], _path.Count);
         output.Write(status.Type);
         output.Write(status.Device);
         output.WriteText(status.Type == TreeStatus.SymbolicLink ? TreeCalls.ReadLink(file, _buffer) : "");
         TreeMetadata.Send(output, file, status, _buffer);
     }
 
-    /// <summary>Sent in every pass, because the original may have been replaced.</summary>
-    private void SendLink(string original)
+    /// <summary>A hard link is sent in every pass, because its target may have been replaced.</summary>
+    private void SendLink(string target)
     {
-        Begin(TreeOperation.Link, _path[^1], _path.Count);
-        var names = original.Split('/');
+        WriteOperation(TreeOperation.Link, _path[^1], _path.Count);
+        var names = target.Split('/');
         output.Write(names.Length);
         foreach (var name in names)
             output.WriteText(name);
@@ -184,7 +184,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         // After the writeback, a write through mmap causes a page fault, which updates the file's timestamps.
         if (isReliable)
             TreeCalls.WriteBack(content);
-        Begin(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
+        WriteOperation(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
         foreach (var block in ReadBlocks(content, status.Stamp.Size))
         {
             TreeIndex.Write(index, block);
@@ -206,10 +206,10 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     /// <summary>Reads each block into the buffer. Blocks end at holes and at multiples of the block size.</summary>
     private IEnumerable<TreeBlock> ReadBlocks(SafeFileHandle content, long size)
     {
-        for (long offset = 0; offset < size && TreeCalls.NextExtent(content, offset) is var (start, hole);)
-            for (offset = start; offset < Math.Min(hole, size);)
+        for (long offset = 0; offset < size && TreeCalls.NextExtent(content, offset) is var (start, end);)
+            for (offset = start; offset < Math.Min(end, size);)
             {
-                var toRead = Math.Min(Math.Min(hole, size) - offset, _buffer.Length - (offset % _buffer.Length));
+                var toRead = Math.Min(Math.Min(end, size) - offset, _buffer.Length - (offset % _buffer.Length));
                 var length = RandomAccess.Read(content, _buffer.AsSpan(0, (int)toRead), offset);
                 if (length == 0)
                     yield break; // truncated meanwhile
@@ -236,23 +236,23 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         return isPresent;
     }
 
-    private void Begin(TreeOperation operation, string name, int depth)
+    private void WriteOperation(TreeOperation operation, string name, int depth)
     {
-        Enter(depth - 1);
+        EnterDirectories(depth - 1);
         output.Write((byte)operation);
         output.WriteText(name);
     }
 
-    private void Enter(int depth)
+    private void EnterDirectories(int depth)
     {
-        for (; _entered < depth; _entered++)
+        for (; _receiverDepth < depth; _receiverDepth++)
         {
             output.Write((byte)TreeOperation.Enter);
-            output.WriteText(_path[_entered]);
+            output.WriteText(_path[_receiverDepth]);
         }
     }
 
-    private void Close(SafeFileHandle directory, TreeStatus status)
+    private void CloseDirectory(SafeFileHandle directory, TreeStatus status)
     {
         output.Write((byte)TreeOperation.Close);
         TreeMetadata.Send(output, directory, status, _buffer);

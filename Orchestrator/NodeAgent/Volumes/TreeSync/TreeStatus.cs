@@ -4,18 +4,17 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 
 internal readonly record struct TreeTime(long Seconds, uint Nanos);
 
-/// <summary>Identifies one version of a file. The default value matches no file.</summary>
+/// <summary>The attributes that show whether a file has changed. The default value matches no file.</summary>
 internal readonly record struct TreeStamp(ulong Inode, long Size, TreeTime Modified, TreeTime Changed);
 
 internal readonly record struct TreeStatus
 {
-    public const uint OwnerAccess = 0x1c0;
+    public const uint OwnerAccess = 0x1c0; // rwx------
     public const uint TypeMask = 0xf000;
     public const uint Directory = 0x4000;
     public const uint RegularFile = 0x8000;
     public const uint SymbolicLink = 0xa000;
 
-    /// <summary>Type and permissions.</summary>
     public uint Mode { get; init; }
 
     public uint User { get; init; }
@@ -30,7 +29,7 @@ internal readonly record struct TreeStatus
 
     public TreeStamp Stamp { get; init; }
 
-    /// <summary>The device that holds the file.</summary>
+    /// <summary>The device of the file system that contains the file.</summary>
     public ulong FileSystem { get; init; }
 
     /// <summary>For a device file, its device number as <c>dev_t</c>.</summary>

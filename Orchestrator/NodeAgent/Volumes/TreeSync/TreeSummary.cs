@@ -10,7 +10,7 @@ internal sealed class TreeSummary : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
-    /// <summary>Without holes.</summary>
+    /// <summary>The size of the files' data, excluding the holes of sparse files.</summary>
     public long Bytes { get; private set; }
 
     public long Files { get; private set; }

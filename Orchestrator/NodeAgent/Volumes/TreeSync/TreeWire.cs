@@ -42,7 +42,7 @@ internal static class TreeWire
     /// <summary>Files are compared and sent in blocks of at most this size.</summary>
     public const int BlockBytes = 64 * 1024;
 
-    /// <summary>Each level of directories holds a descriptor.</summary>
+    /// <summary>Limits directory nesting, because each level keeps a file descriptor open.</summary>
     public const int MaxDepth = 256;
 
     private const int MaxNameBytes = 255;
@@ -83,8 +83,11 @@ internal static class TreeWire
         return bytes;
     }
 
-    public static int ReadCount(this BinaryReader reader, int max) =>
-        reader.ReadInt32() is var count and >= 0 && count <= max ? count : throw Invalid("a length is out of range");
+    public static int ReadCount(this BinaryReader reader, int max)
+    {
+        var count = reader.ReadInt32();
+        return count >= 0 && count <= max ? count : throw Invalid("a length is out of range");
+    }
 
     public static void WriteText(this BinaryWriter writer, string text) =>
         writer.WriteBlob(Encoding.Latin1.GetBytes(text));

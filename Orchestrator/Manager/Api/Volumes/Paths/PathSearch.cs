@@ -28,13 +28,13 @@ internal static class PathSearch
                 if (await QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
                     reports.Enqueue((node.Description.Hostname, report));
             });
-        var nodes = reports.OrderBy(entry => entry.Node, StringComparer.Ordinal)
-            .ToLookup(entry => entry.Report.HasAll, entry => entry.Node);
+        var nodesByHasAll = reports.OrderBy(reply => reply.Node, StringComparer.Ordinal)
+            .ToLookup(reply => reply.Report.HasAll, reply => reply.Node);
         return new()
         {
-            Nodes = [.. nodes[true]], EmptyNodes = [.. nodes[false]],
+            Nodes = [.. nodesByHasAll[true]], EmptyNodes = [.. nodesByHasAll[false]],
             IsComplete = reports.Count == manager.State.Nodes.Count,
-            OnLocalDisk = !reports.IsEmpty && reports.All(entry => entry.Report.OnLocalDisk),
+            OnLocalDisk = !reports.IsEmpty && reports.All(reply => reply.Report.OnLocalDisk),
         };
     }
 

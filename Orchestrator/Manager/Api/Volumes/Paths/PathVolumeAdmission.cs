@@ -25,28 +25,27 @@ internal static class PathVolumeAdmission
         }
     }
 
-    /// <summary>Rejects a new bind mount over uploaded files, or of a path that the stack already stores.</summary>
     private static void RejectBindsOverStoredData(StateSnapshot state, string stack, ServiceSpec? old, ServiceSpec next)
     {
         var oldSources = (old?.Template.AllMounts() ?? []).Select(mount => mount.Source).ToHashSet();
-        var added = next.Template.AllMounts()
+        var newBinds = next.Template.AllMounts()
             .Where(mount => mount.Type == MountType.Bind && !oldSources.Contains(mount.Source)).ToList();
-        if (added.Count == 0)
+        if (newBinds.Count == 0)
             return;
-        var namesInStack = new StackObjects(state, stack).Services.Select(service => service.Spec.Template)
+        var namesInUse = new StackObjects(state, stack).Services.Select(service => service.Spec.Template)
             .SelectMany(template => template.AllSecrets().Where(Uploads.IsUpload).Select(secret => secret.Name)
                 .Concat(template.AllMounts().Select(mount => mount.Source))).ToHashSet();
-        foreach (var bind in added)
+        foreach (var bind in newBinds)
         {
             var uploadTarget = UploadNames.Target + bind.Target.TrimEnd('/');
             var upload = old?.Template.AllSecrets().FirstOrDefault(secret => secret.Target == uploadTarget);
-            var hidden = upload?.Name ?? CandidateNames(stack, bind.Source).FirstOrDefault(Exists);
+            var hidden = upload?.Name ?? CandidateNames(stack, bind.Source).FirstOrDefault(IsStored);
             if (hidden is not null)
                 throw ApiException.Conflict($"the bind mount of {bind.Source} would hide the files that stack {stack} "
                     + $"keeps in {hidden}: deploy with swarmnet 0.4 or later");
         }
 
-        bool Exists(string name) => namesInStack.Contains(name) || CurrentCopies.Of(state, name).Length > 0;
+        bool IsStored(string name) => namesInUse.Contains(name) || CurrentCopies.Of(state, name).Length > 0;
     }
 
     /// <summary>The names of the volumes and secrets that could store this path. The client has made the path

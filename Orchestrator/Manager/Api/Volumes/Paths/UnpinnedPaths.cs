@@ -6,37 +6,37 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
 /// <summary>
-/// Warns about writable bind mounts whose service is not pinned (in messages: "bound") to the node with the data.
-/// Managers cannot pin it themselves, because only the client knows whether a path is on a shared file system. Pure.
+/// Warns that a service with a writable bind mount may be rescheduled away from its data. Managers cannot pin the
+/// service to the node on their own, because only the client knows whether a path is on a shared file system. Pure.
 /// </summary>
 internal static class UnpinnedPaths
 {
-    /// <summary>For a service written by Docker's CLI, which sends <c>./data</c> as an absolute path.</summary>
+    /// <summary>Warns after a create or update by Docker's CLI, which makes <c>./data</c> an absolute path.</summary>
     public static IEnumerable<string> WarningsAfterWrite(StateSnapshot state, ServiceId id, string? userAgent)
     {
         if (!UserAgents.IsDocker(userAgent)
             || state.Service(id) is not { Spec: var spec } service || UnpinnedPathOf(state, service) is not { } path)
             yield break;
-        var nodes = NodesOf(state, id);
+        var nodes = FirstTwoNodesOf(state, id);
         if (nodes.Length > 1)
             yield break; // the replicas already use the folders of several nodes
-        var node = nodes.FirstOrDefault()?.Description.Hostname
+        var hostname = nodes.FirstOrDefault()?.Description.Hostname
             ?? $"$(swarmnet service ps {spec.Name}{Namespaces.Flag(spec.Namespace)} --format "
             + "'{{.Node}}' | head -1)";
         yield return $"path {path} is not bound to a node, so service {spec.Name} may restart on another node without "
             + "its data. Unless all nodes share the path, bind it once the service runs: "
-            + PinCommand(spec, node, path);
+            + PinCommand(spec, hostname, path);
     }
 
-    /// <summary>For a drain or the removal of the node.</summary>
+    /// <summary>Warns about the services that would leave data behind if the node is drained or removed.</summary>
     public static IEnumerable<string> WarningsFor(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
-        var ids = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task))
+        var serviceIds = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task)) // no jobs
             .Select(task => task.ServiceId).Distinct();
-        foreach (var service in ids.Select(state.Service).OfType<Service>())
+        foreach (var service in serviceIds.Select(state.Service).OfType<Service>())
         {
-            if (UnpinnedPathOf(state, service) is not { } path || NodesOf(state, service.Id).Length > 1)
+            if (UnpinnedPathOf(state, service) is not { } path || FirstTwoNodesOf(state, service.Id).Length > 1)
                 continue;
             var (spec, flag) = (service.Spec, Namespaces.Flag(service.Namespace));
             yield return $"path {path} is not bound to node {host}, so service {HostPathPins.KeyOf(spec)} will start "
@@ -49,7 +49,7 @@ internal static class UnpinnedPaths
     private static string PinCommand(ServiceSpec spec, string node, string path) =>
         $"swarmnet volume reset --node {node} {ShellWords.Quote(path)}{Namespaces.Flag(spec.Namespace)}";
 
-    /// <returns>null if the service has no such path, or if something else keeps it on its node</returns>
+    /// <returns>a writable host path; null if there is none, or if pinning is unnecessary or impossible</returns>
     private static string? UnpinnedPathOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
@@ -64,7 +64,7 @@ internal static class UnpinnedPaths
         return fitsSeveralNodes ? mounts.Paths[0].Source : null;
     }
 
-    private static Node[] NodesOf(StateSnapshot state, ServiceId id) =>
+    private static Node[] FirstTwoNodesOf(StateSnapshot state, ServiceId id) =>
     [
         .. state.TasksOf(id).Values.Where(ShouldRun).Select(task => task.NodeId).OfType<NodeId>().Distinct()
             .Select(state.Node).OfType<Node>().Take(2),
