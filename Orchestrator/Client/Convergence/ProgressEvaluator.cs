@@ -25,8 +25,8 @@ internal static class ProgressEvaluator
         // A slot with a desired task has not ended, even if IsCounted omits that task (its node is down or unknown).
         var slotsWithDesiredTask = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task))
             .Select(task => task.Slot).ToHashSet();
-        var byOccupied = TasksBySlot(service).ToLookup(tasks => OccupiesSlot(tasks[0]));
-        var (slots, vacant) = (byOccupied[true].ToList(), byOccupied[false]);
+        var slotsByIsOccupied = TasksBySlot(service).ToLookup(tasks => OccupiesSlot(tasks[0]));
+        var (slots, vacant) = (slotsByIsOccupied[true].ToList(), slotsByIsOccupied[false]);
         var total = service.IsGlobal ? slots.Count : service.Desired;
         var bars = slots.Select((tasks, i) => Describe(SlotLabel(service, tasks[0], i, total), service, tasks))
             .ToList();
@@ -52,12 +52,12 @@ internal static class ProgressEvaluator
     public static bool HasAllReplicas(Observation service)
     {
         var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsCounted(service, task)).ToList();
-        var slots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
+        var filledSlots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
             .DistinctBy(task => task.Slot).Count();
         // If the canaries alone reach the replica count, one old task may keep running beside them.
-        var surge = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
-        return slots >= service.Desired
-            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + surge
+        var maxSurge = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
+        return filledSlots >= service.Desired
+            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + maxSurge
             && tasks.TrueForAll(HasConverged);
 
         bool HasConverged(ObservedTask task) =>
@@ -81,12 +81,10 @@ internal static class ProgressEvaluator
     private static bool IsUnfinishedOnLiveNode(Observation service, ObservedTask task) =>
         service.Nodes.ContainsKey(task.NodeId) && IsAtMost(task.State, Running);
 
-    private static bool IsAtMost(string state, int maxRank) => Rank(state) is var rank and >= 0 && rank <= maxRank;
+    private static bool IsAtMost(string state, int maxRank) => Array.IndexOf(Lifecycle, state, 0, maxRank + 1) >= 0;
 
-    /// <summary>
-    /// Whether the slot's last task has exited and will not be replaced. After a rollback, the exited task may be an
-    /// old one of the restored spec. The slot has not ended while a task of another spec still occupies it.
-    /// </summary>
+    /// <summary>Whether the slot's last task has exited and will not be replaced. After a rollback, the exited task may
+    /// be an old task of the restored spec, so the slot has not ended while a task of another spec is in it.</summary>
     private static bool HasEnded(Observation service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
         && !service.Outdated.Any(task => task.Slot == last.Slot && IsDesired(task));
@@ -99,8 +97,9 @@ internal static class ProgressEvaluator
     private static void AddEmptySlots(List<SlotProgress> bars, IEnumerable<List<ObservedTask>> vacant, int total)
     {
         var reasons = vacant.Select(tasks => FailureSummary(null, tasks)).Where(reason => reason.Length > 0).ToList();
-        for (var (i, used) = (bars.Count, 0); i < total; i++, used++)
-            bars.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(used) ?? ""));
+        var occupied = bars.Count;
+        for (var i = occupied; i < total; i++)
+            bars.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(i - occupied) ?? ""));
     }
 
     private static string SlotLabel(Observation service, ObservedTask task, int index, int total) => service.IsGlobal

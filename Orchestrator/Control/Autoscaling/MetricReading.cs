@@ -47,16 +47,18 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
 
     private string NoDataReason => Measured > 0 || Missing > 0 ? "no task has reported its usage" : "no task is ready";
 
-    /// <summary>Replicas without a usable sample damp the change: they count as idle on the way up, and the missing
-    /// ones as fully used on the way down. Tasks that cannot be placed therefore never raise the count.</summary>
+    /// <summary>Repeats the calculation with cautious values for replicas that have no sample. For a scale-up, they
+    /// count as idle, so unplaceable tasks never raise the count. For a scale-down, they count as fully used.</summary>
     private int DampedReplicas(AutoscalePolicy policy, double ratio, int current, int unready)
     {
-        var count = Measured + Missing + (ratio > 1 ? unready : 0);
-        var assumed = ratio > 1 ? 0 : Missing * Math.Max(Target.Value, Target.IsPercent ? 100 : 0);
-        var damped = (Total + assumed) / count / Target.Value;
-        return IsTolerated(damped, policy) || (damped > 1) != (ratio > 1)
+        var scalesUp = ratio > 1;
+        var count = Measured + Missing + (scalesUp ? unready : 0);
+        var assumedUsage = scalesUp ? 0 : Missing * Math.Max(Target.Value, Target.IsPercent ? 100 : 0);
+        var dampedRatio = (Total + assumedUsage) / count / Target.Value;
+        var changesDirection = (dampedRatio > 1) != scalesUp;
+        return IsTolerated(dampedRatio, policy) || changesDirection
             ? current
-            : DesiredReplicas(damped, count, current);
+            : DesiredReplicas(dampedRatio, count, current);
     }
 
     /// <summary>A metric above its target never lowers the count, and one below it never raises it.</summary>

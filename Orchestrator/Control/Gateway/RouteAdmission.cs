@@ -37,8 +37,7 @@ public static class RouteAdmission
         ?? NetworkProblem(state, service.Spec) ?? CheckRoutes(state, service)?.Message;
 
     public static string? NetworkProblem(StateSnapshot state, ServiceSpec spec) =>
-        !spec.Template.Networks.IsEmpty && (GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec))
-        && state.NetworksOf(spec).IsEmpty
+        !spec.Template.Networks.IsEmpty && GatewayRules.UsesProxy(spec) && state.NetworksOf(spec).IsEmpty
             ? "--domain and --http-port require an overlay network, because the proxy cannot reach tasks on the "
                 + "networks of other drivers: add one with --network"
             : PortProblem(state, spec);
@@ -71,7 +70,7 @@ public static class RouteAdmission
 
     private static RouteRefusal? CheckRoutes(StateSnapshot state, Service service)
     {
-        // Only the default namespace (stored as "") may use *.com, which blocks all others from the names below it.
+        // A wildcard like *.com would block all other namespaces, so only the default one (stored as "") may use it.
         if (service.Namespace.Length > 0 && GatewayOptions.RoutesOf(service.Spec)
             .FirstOrDefault(route => route.Host.Split('.') is ["*", _]) is { } broad)
             return new($"the wildcard {broad.Host} covers a whole top-level domain, which only the namespace "

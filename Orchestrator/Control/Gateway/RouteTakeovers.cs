@@ -51,7 +51,8 @@ public static class RouteTakeovers
         }
     }
 
-    /// <summary>Keeps the removed routes that move within the stack, or all of them if the service is pruned.</summary>
+    /// <summary>The routes that the old owner serves until the cutover: those that move within the stack, or all of its
+    /// removed routes if the service is pruned.</summary>
     /// <returns>null if the service keeps no route and covers no pending route</returns>
     private static FormerRoutes? RoutesToKeep(StateSnapshot before, Service old, ServiceSpec next,
         HashSet<string> stackRoutes, ImmutableArray<string> covered, bool isPruned)
@@ -60,7 +61,7 @@ public static class RouteTakeovers
         var kept = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
         if (kept.Count == 0 && covered.IsEmpty)
             return null;
-        // Port 0 means "detect the port". Nodes stop detecting it if the new spec has no need, so store the known port.
+        // Port 0 means that nodes detect the port. They stop if the new spec does not need that, so store the port now.
         var port = TargetPorts.IsNeeded(next) ? 0 : InferredPortOf(before, old);
         return new FormerRoutes
         {
@@ -127,8 +128,8 @@ public static class RouteTakeovers
         var involved = RouteClaims.ServicesWithPrefix(context.State, RouteClaims.OnTakeovers);
         foreach (var service in involved.Where(new StackObjects(context.State, stack).Owns))
         {
-            if (service.FormerRoutes is not null && ClearOrRestoreFormer(context, service) is { IsEmpty: false } end)
-                return new(end, null);
+            if (service.FormerRoutes is not null && ClearOrRestoreFormer(context, service) is { IsEmpty: false } step)
+                return new(step, null);
             if (service.PendingRoutes.IsEmpty || Revisions.WasRolledBack(service))
                 continue;
             var rollout = new ServiceRollout(context, service, DateTimeOffset.MinValue);

@@ -14,11 +14,11 @@ public static class NetworkPolicies
         var policy = NetworkPolicyOptions.Read(service.Spec.Labels);
         if (policy is not { RestrictsCallers: true })
             return policy;
-        var names = NetworkPolicyOptions.AllowFrom.Of(service.Spec);
+        var allowList = NetworkPolicyOptions.AllowFrom.Of(service.Spec);
         var listed =
-            from name in names
-            from caller in Resolve(state, service.Spec, name)
-            select new AllowedCaller { Service = NetworkOwner(state, caller), Port = name.Port };
+            from item in allowList
+            from caller in Resolve(state, service.Spec, item)
+            select new AllowedCaller { Service = NetworkOwner(state, caller), Port = item.Port };
 
         // Replicas may always call each other: clustered databases depend on it.
         var allowed = listed.Prepend(new AllowedCaller { Service = service.Id }).ToList();
@@ -29,7 +29,7 @@ public static class NetworkPolicies
         return policy with
         {
             AllowFrom = [.. allowed.Concat(oneOffs).Distinct()],
-            OpenPorts = [.. names.Where(name => name.IsAnyone).Select(name => name.Port).Distinct()],
+            OpenPorts = [.. allowList.Where(item => item.IsAnyone).Select(item => item.Port).Distinct()],
         };
     }
 
@@ -45,13 +45,13 @@ public static class NetworkPolicies
             return [];
         var ns = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
         // Without a namespace, a service of the callee's own stack takes precedence.
-        return name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
-            && RevisionsNamed(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack
-            ? inStack
-            : RevisionsNamed(state.Unscoped, ns, name.Service);
+        if (name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
+            && RevisionsNamed(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack)
+            return inStack;
+        return RevisionsNamed(state.Unscoped, ns, name.Service);
     }
 
-    /// <summary>The services whose policy may have changed because another service, a possible caller, has.</summary>
+    /// <summary>The services whose allow-list must be resolved again, because a possible caller has changed.</summary>
     public static IEnumerable<string> AffectedCallees(StateSnapshot before, StateSnapshot after) =>
         FeatureIndex.WithAllowList(after).Any() && CallersDiffer(before, after)
             ? FeatureIndex.WithAllowList(after).Select(service => service.Key)
@@ -66,7 +66,8 @@ public static class NetworkPolicies
     /// <returns>the newest revision of the service with this name, and of each removed service that had it</returns>
     private static ImmutableArray<ServiceRevision> RevisionsNamed(StateSnapshot state, string ns, string name)
     {
-        var removed = state.ByService.Count > state.Services.Count
+        var hasRemovedServices = state.ByService.Count > state.Services.Count;
+        var removed = hasRemovedServices
             ? state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .Select(id => state.RevisionsOf(new ServiceId(id)).LastOrDefault()).OfType<ServiceRevision>()
                 .Where(last => last.Spec.Namespace == ns
@@ -77,7 +78,7 @@ public static class NetworkPolicies
             : [.. removed];
     }
 
-    /// <summary>A task that shares another task's network namespace sends from that task's addresses.</summary>
+    /// <summary>Follows <c>--network-from</c> to the service whose addresses the caller sends from.</summary>
     private static ServiceId NetworkOwner(StateSnapshot state, ServiceRevision caller)
     {
         var (id, spec) = (caller.ServiceId, caller.Spec);

@@ -34,8 +34,8 @@ public static class ServiceClaims
         return true;
     }
 
-    /// <summary>Like <see cref="TryAllocate"/>, but grows networks that are full.</summary>
-    /// <param name="growth">adds subnets; commit it last, because other changes need the old network versions</param>
+    /// <summary>Like <see cref="TryAllocate"/>, but adds subnets to networks that are full.</summary>
+    /// <param name="growth">adds the subnets; commit it last, as other changes need the old network versions</param>
     public static bool TryAllocateGrowing(
         StateSnapshot state, Service desired, [NotNullWhen(true)] out Service? service,
         out ImmutableArray<Change> growth, [NotNullWhen(false)] out string? problem)
@@ -48,10 +48,9 @@ public static class ServiceClaims
             && TryAllocate(grown, desired, out service, out problem);
     }
 
-    /// <summary>
-    /// When a Kubernetes Service selects another workload, its published ports move to that workload before either spec
-    /// changes. They are named after the Service. An update that changes no port must not undo that move or fail on it.
-    /// </summary>
+    /// <summary>Whether to leave the ingress ports as they are. When a Kubernetes Service selects another workload, its
+    /// ports move there before either spec changes, and are named after the Service. An update that changes no port
+    /// must not undo that move or fail on it.</summary>
     private static bool KeepsMovedPorts(StateSnapshot state, Service desired)
     {
         if (!WorkloadUpdates.AppliesTo(desired.Spec) || state.Service(desired.Id) is not { } stored)
@@ -103,9 +102,8 @@ public static class ServiceClaims
 
     /// <summary>Allocates the VIPs of a database's primary replica. A dnsrr service gets them too, because an address
     /// in a client's DNS cache must still reach the primary after a failover.</summary>
-    /// <param name="taken">the service's other virtual addresses</param>
     private static bool TryFindPrimaryAddresses(
-        StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> taken,
+        StateSnapshot state, Service desired, ImmutableArray<NetworkAddress> serviceVips,
         out ImmutableArray<NetworkAddress> addresses, [NotNullWhen(false)] out string? problem)
     {
         (addresses, problem) = ([], null);
@@ -115,7 +113,7 @@ public static class ServiceClaims
         foreach (var network in state.NetworksOf(desired.Spec).Where(network => !network.Spec.Ingress))
         {
             var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
-            var other = taken.FirstOrDefault(ip => ip.Network == network.Id);
+            var other = serviceVips.FirstOrDefault(ip => ip.Network == network.Id);
             if (address is null && !FreeAddress.TryFind(state, network, desired.Id.Value, out address, other))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for "

@@ -5,9 +5,9 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// The definition of "in use", which every removal and prune consults. An object is in use if a spec of
-/// <see cref="SpecsOf"/> refers to it (<see cref="SpecReferences"/>), whether or not a task runs. Pure; one instance
-/// for each decision.
+/// Decides whether a volume, network, secret, config or image is in use, which protects it from removal and pruning.
+/// An object is in use if a spec from <see cref="SpecsOf"/> refers to it, even if no task runs. Results are cached, so
+/// create one instance for each decision. Pure.
 /// </summary>
 /// <param name="state">if it is scoped to a namespace, only references from that namespace are found</param>
 public sealed class InUse(StateSnapshot state)
@@ -21,7 +21,7 @@ public sealed class InUse(StateSnapshot state)
     private (Service Service, ServiceSpec Spec)[] Specs => field ??=
         [.. state.Services.Values.SelectMany(service => SpecsOf(state, service), (service, spec) => (service, spec))];
 
-    private ILookup<string, Service> ByNetwork => field ??= (
+    private ILookup<string, Service> ServicesByNetwork => field ??= (
         from use in Specs
         from network in SpecReferences.Of(use.Spec, ReferenceKind.Network)
             .Union(state.NetworksOf(use.Spec).Select(x => x.Key))
@@ -33,15 +33,15 @@ public sealed class InUse(StateSnapshot state)
     {
         if (service.Revision == 1)
             return [service.Spec];
-        var numbers = state.TasksOf(service.Id).Values
+        var revisions = state.TasksOf(service.Id).Values
             .Where(task => task.Desired <= TaskState.Complete
                 && (!task.Status.State.IsTerminal() || service.UpdateStatus is { IsPaused: true }))
             .Select(task => task.Revision).ToHashSet();
-        numbers.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsOpen).Select(run => run.Template));
-        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } fallback })
-            numbers.Add(fallback);
-        numbers.Remove(service.TemplateRevision);
-        return numbers.Order().Select(number => state.Revision(service.Id, number)?.Spec).OfType<ServiceSpec>()
+        revisions.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsOpen).Select(run => run.Template));
+        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } rollbackTarget })
+            revisions.Add(rollbackTarget);
+        revisions.Remove(service.TemplateRevision); // the current spec is prepended instead
+        return revisions.Order().Select(number => state.Revision(service.Id, number)?.Spec).OfType<ServiceSpec>()
             .Prepend(service.Spec);
     }
 
@@ -53,24 +53,24 @@ public sealed class InUse(StateSnapshot state)
         || BackupPolicyOf(file) is not null || BackupRunOf(file) is not null;
 
     public IEnumerable<Service> ServicesOf(NetworkId network) =>
-        ByNetwork[network.Value].DistinctBy(service => service.Id);
+        ServicesByNetwork[network.Value].DistinctBy(service => service.Id);
 
-    /// <summary>The other services, of any namespace, whose routes use this one for forward authentication.</summary>
+    /// <summary>The other services, of any namespace, that use the server for forward authentication.</summary>
     public IEnumerable<Service> ServicesOf(Service server) =>
         AuthServers.SitesOf(state, server.Id).Where(user => user.Id != server.Id);
 
     /// <summary>Whether a service refers to the network, or any object has an address on it.</summary>
     public bool IsUsed(NetworkId network) =>
-        state.Claims.StartingWith(Claim.OnNetwork(network)).Any() || ByNetwork.Contains(network.Value);
+        state.Claims.StartingWith(Claim.OnNetwork(network)).Any() || ServicesByNetwork.Contains(network.Value);
 
     /// <summary>The policy that opens its repository with this secret.</summary>
     public BackupPolicy? BackupPolicyOf(TaskFile file) => state.All(StoredKinds.BackupPolicies).Values
-        .FirstOrDefault(policy => IsNamed(file, policy.Namespace, policy.Settings.Repository.Secrets()));
+        .FirstOrDefault(policy => IsReferencedByName(file, policy.Namespace, policy.Settings.Repository.Secrets()));
 
     /// <summary>The unfinished backup or restore that opens its repository with this secret.</summary>
     public BackupRun? BackupRunOf(TaskFile file) => state.All(StoredKinds.BackupRuns).Values
         .Where(run => run is { IsFinished: false, Error.Length: 0 }) // after an error, no further step starts
-        .FirstOrDefault(run => IsNamed(file, run.Namespace, run.Settings.Repository.Secrets()));
+        .FirstOrDefault(run => IsReferencedByName(file, run.Namespace, run.Settings.Repository.Secrets()));
 
     /// <summary>The domains whose DNS provider gets its credentials from this secret.</summary>
     public IEnumerable<DnsDomain> DnsDomainsOf(TaskFile file) => state.All(StoredKinds.Acme).Values
@@ -85,11 +85,11 @@ public sealed class InUse(StateSnapshot state)
     /// <param name="expiring">revisions that the same transaction deletes</param>
     public IEnumerable<FileId> RetainedFiles(IEnumerable<IStoreObject> expiring)
     {
-        var keys = expiring.Select(revision => revision.Key).ToHashSet(StringComparer.Ordinal);
-        var ofStacks = state.All(StoredKinds.StackRevisions).Values.Where(revision => !keys.Contains(revision.Key));
-        return state.Revisions.Values.Where(revision => !keys.Contains(revision.Key))
-            .SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(file => file.Id)
-            .Concat(ofStacks.SelectMany(FilesOf));
+        var expiringKeys = expiring.Select(revision => revision.Key).ToHashSet(StringComparer.Ordinal);
+        var keptOfStacks = state.All(StoredKinds.StackRevisions).Values.Where(item => !expiringKeys.Contains(item.Key));
+        var keptOfServices = state.Revisions.Values.Where(item => !expiringKeys.Contains(item.Key));
+        return keptOfServices.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(file => file.Id)
+            .Concat(keptOfStacks.SelectMany(FilesOf));
     }
 
     /// <summary>The versions of secrets and configs that a rollback to this revision may need.</summary>
@@ -110,8 +110,8 @@ public sealed class InUse(StateSnapshot state)
             Image = image, Service = Namespaces.Qualify(spec.Namespace, spec.Name), IsForRollback = isForRollback,
         });
 
-    /// <summary>A reference by name always resolves to the current version of a secret.</summary>
-    private static bool IsNamed(TaskFile file, string ns, IEnumerable<string> secrets) =>
+    /// <summary>Whether one of the names resolves to this secret. A name resolves to the current version.</summary>
+    private static bool IsReferencedByName(TaskFile file, string ns, IEnumerable<string> secrets) =>
         file is Secret { IsReplaced: false } && file.Namespace == ns
         && secrets.Contains(file.Name, StringComparer.OrdinalIgnoreCase);
 }

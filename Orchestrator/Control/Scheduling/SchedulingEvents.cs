@@ -7,8 +7,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints. Retries
-/// are expensive, and most changes cannot help. The event TaskEnds is also raised when an address or a port is freed,
-/// and TaskPlaced for any change that may satisfy an affinity or a dependency. Pure.
+/// are expensive, and most changes cannot help. <see cref="WakeEvents.TaskEnds"/> also stands for a freed address or
+/// port, and <see cref="WakeEvents.TaskPlaced"/> for any change that may satisfy an affinity or a dependency. Pure.
 /// </summary>
 internal static class SchedulingEvents
 {
@@ -79,7 +79,7 @@ internal static class SchedulingEvents
         return ChangesQueueShare(task, old) ? events | WakeEvents.Queues : events;
     }
 
-    /// <summary>Queue shares change when a task is nominated for a node, is evicted, or begins to stop.</summary>
+    /// <summary>A namespace's fair share changes when its task is nominated for a node, evicted or stopped.</summary>
     private static bool ChangesQueueShare(ServiceTask? task, ServiceTask? old) => task is not null && old is not null
         && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
             || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old));
@@ -101,7 +101,7 @@ internal static class SchedulingEvents
         if (current.Abilities != previous.Abilities)
             return WakeEvents.All; // the node was upgraded
         var events = WakeEvents.None;
-        if (!Same(current.Resources, previous.Resources) || !Same(current.Reserved, previous.Reserved))
+        if (!AreEqual(current.Resources, previous.Resources) || !AreEqual(current.Reserved, previous.Reserved))
             events |= WakeEvents.Capacity;
         if (node.IsSchedulable != old.IsSchedulable || QueueShares.AddsCapacity(node) != QueueShares.AddsCapacity(old))
             events |= WakeEvents.Queues;
@@ -122,7 +122,7 @@ internal static class SchedulingEvents
     public static bool MayChangeFit(Node node, Node old) =>
         AttributesDiffer(node, old) || node.IsSchedulable != old.IsSchedulable;
 
-    private static bool Same(NodeResources first, NodeResources other) =>
+    private static bool AreEqual(NodeResources first, NodeResources other) =>
         first.NanoCpus == other.NanoCpus && first.MemoryBytes == other.MemoryBytes
         && first.Generic.SequenceEqual(other.Generic);
 

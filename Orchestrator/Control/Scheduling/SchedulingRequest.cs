@@ -9,7 +9,7 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The node requirements of a group of identical tasks, computed once.</summary>
+/// <summary>What a group of identical pending tasks requires of a node. It is computed once for the group.</summary>
 public sealed class SchedulingRequest
 {
     private static readonly NodeResources NoResources = new();
@@ -121,7 +121,7 @@ public sealed class SchedulingRequest
         return unmet;
     }
 
-    /// <summary>Requests with equal keys have the same general requirements, and share a ranked node pool.</summary>
+    /// <summary>Requests with equal keys filter and rank nodes alike, so they share one ranked list of nodes.</summary>
     internal PoolKey PoolKey
     {
         get
@@ -134,7 +134,7 @@ public sealed class SchedulingRequest
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
             var needsFeatures = RequiredAbilities != AgentAbilities.None || Restrictions != HostRestrictions.None;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsFeatures && !hasMounts && !isPushed;
-            var rest = isUnconstrained ? "" : Joined(
+            var otherRequirements = isUnconstrained ? "" : Encode(
                 Constraints.Select(constraint => constraint?.Text ?? ""),
                 SoftConstraints.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
@@ -142,7 +142,7 @@ public sealed class SchedulingRequest
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
                 NetworkKind(),
                 [$"{(int)RequiredAbilities}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
-            return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.SizeKey ?? 0, rest);
+            return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.SizeKey ?? 0, otherRequirements);
         }
     }
 
@@ -162,7 +162,7 @@ public sealed class SchedulingRequest
         | GatewayNeeds.Of(state, current, Networks) | ServiceNameNeeds.Of(state, Networks)
         | PrimaryDnsRequirement.Of(state, Networks);
 
-    /// <summary>One line per agent feature that the spec uses. <c>Teams</c> is the support for namespaces.</summary>
+    /// <summary>The node agent features that the task template needs. <c>Teams</c> is namespace support.</summary>
     private AgentAbilities AbilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
         (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentAbilities.Teams : 0)
         | (PodFeatures.FirstUsedBy(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
@@ -174,8 +174,8 @@ public sealed class SchedulingRequest
         | (spec.Template.AnyContainer(static item => item.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
         | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
 
-    /// <summary>An unambiguous encoding of a list of lists.</summary>
-    private static string Joined(params ReadOnlySpan<IEnumerable<string>> lists)
+    /// <summary>Prefixes each item with its length, so that different lists never give the same text.</summary>
+    private static string Encode(params ReadOnlySpan<IEnumerable<string>> lists)
     {
         var text = new StringBuilder();
         foreach (var list in lists)

@@ -24,17 +24,17 @@ internal static class GlobalTasks
     public static bool HasRunFinished(TaskPlan plan, ServiceId service, JobRun run)
     {
         var spec = plan.State.Revision(service, run.Template)!.Spec;
-        var finished = plan.Active.Where(task => task.Run == run.Number && Restarts.IsFinal(plan.State, task))
+        var finishedNodes = plan.Active.Where(task => task.Run == run.Number && Restarts.IsFinal(plan.State, task))
             .Select(task => task.PinnedNode)
             .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Node)).ToHashSet();
         var isRunning = plan.Active.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
             && !NodeFitness.IsLost(plan.State, task));
-        return !isRunning && finished.Count > 0 && plan.State.Nodes.Values.All(node => finished.Contains(node.Id)
-            || !node.IsSchedulable || PlacementFit.RejectionOf(node, spec) is not null);
+        return !isRunning && finishedNodes.Count > 0
+            && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !IsEligible(node, spec));
     }
 
-    /// <summary>Stops the running tasks on nodes that the constraints exclude.</summary>
-    /// <remarks>Call it after the rolling update step, so that the updated tasks serve first.</remarks>
+    /// <summary>Stops the running tasks on nodes that the placement constraints exclude. Call it after the rolling
+    /// update step, so that the updated tasks receive traffic before these tasks stop.</summary>
     public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var state = plan.State;
@@ -48,8 +48,8 @@ internal static class GlobalTasks
         var stopsLeft = StopsAllowedByUpdate(plan, progress, excluded, hasEligibleNode);
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
-            var (reason, hasDisruptionBudget) =
-                (ExclusionOf(state, task, spec)!, AvailabilityGate.HasBudget(state, task));
+            var reason = ExclusionOf(state, task, spec)!;
+            var hasDisruptionBudget = AvailabilityGate.HasBudget(state, task);
             if (hasDisruptionBudget && isAddingTask)
                 continue;
             // If the task's own spec allows the node, the update has excluded it. Otherwise the node has changed.
@@ -62,8 +62,8 @@ internal static class GlobalTasks
         }
     }
 
-    /// <summary>The update's unused parallelism. It is 0 while the update replaces other tasks, and while it waits for
-    /// an eligible node.</summary>
+    /// <summary>How many more tasks may stop within the update's parallelism. It is 0 while the update replaces
+    /// other tasks, and while it waits for an eligible node.</summary>
     private static int StopsAllowedByUpdate(
         TaskPlan plan, UpdateProgress progress, List<ServiceTask> excluded, bool hasEligibleNode)
     {
@@ -83,13 +83,13 @@ internal static class GlobalTasks
     /// <returns>why the update cannot proceed; null if it can</returns>
     public static string? ReasonToHoldUpdate(StateSnapshot state, Service service)
     {
-        if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } from } status })
+        if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } oldRevision } status })
             return null;
-        var isReplacingTasks = from != service.TemplateRevision && (status.IsInProgress || status.IsPaused);
-        if (!isReplacingTasks || state.Revision(service.Id, from)?.Spec is not { } before)
+        var isReplacingTasks = oldRevision != service.TemplateRevision && (status.IsInProgress || status.IsPaused);
+        if (!isReplacingTasks || state.Revision(service.Id, oldRevision)?.Spec is not { } oldSpec)
             return null;
         var excluded = state.Nodes.Values.FirstOrDefault(
-            node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.RejectionOf(node, before) is null);
+            node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.RejectionOf(node, oldSpec) is null);
         return excluded is null || HasEligibleNode(state, service.Id, service.Spec)
             ? null
             : $"no available node meets the new constraints: {PlacementFit.RejectionOf(excluded, service.Spec)}";
@@ -138,12 +138,14 @@ internal static class GlobalTasks
 
     private static void CreateMissing(TaskPlan plan, ulong run, ulong revision, ServiceSpec spec)
     {
-        var covered = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
+        var filledSlots = plan.Active.Select(task => task.SlotKey).Concat(plan.CompletedSlots).ToHashSet();
         var missing = from node in plan.State.Nodes.Values
                       let slot = new TaskSlot(run, 0, node.Id)
-                      where !covered.Contains(slot) && node.IsSchedulable
-                          && PlacementFit.RejectionOf(node, spec) is null
+                      where !filledSlots.Contains(slot) && IsEligible(node, spec)
                       select slot;
         Replacement.FillSlots(plan, missing.Take(Scaling.MaxNewTasks), revision);
     }
+
+    private static bool IsEligible(Node node, ServiceSpec spec) =>
+        node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null;
 }

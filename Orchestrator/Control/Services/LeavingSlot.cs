@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>The next step in the replacement of a task. Its successor is the task that replaces it.</summary>
+/// <summary>The next step in replacing a task with a new task, its successor.</summary>
 /// <remarks>A successor is prepared once it has reached Docker's task state Ready, and only has to start.</remarks>
 internal enum SlotPhase
 {
@@ -65,7 +65,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             slots, slot => slot with { Phase = slot.FindPhase(plan, primaryLast, blocking, hasCanaryLimit) });
     }
 
-    /// <summary>The checks before the handover take precedence over it, even if a successor exists.</summary>
+    /// <summary>The first three checks apply even if the task already has a successor.</summary>
     private SlotPhase FindPhase(
         TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
@@ -96,8 +96,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             : SlotPhase.NeedsSuccessor;
     }
 
-    /// <summary>Whether the task's node is being drained, and the task's data pins it to that node.</summary>
-    /// <remarks>Such a drain respects a disruption budget of 0, which an update does not.</remarks>
+    /// <summary>If local data pins the task, a drain respects a disruption budget of 0, unlike an update.</summary>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
         && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
 

@@ -16,33 +16,29 @@ public sealed class ServiceController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         _index.Update(change, before);
-        return change.Keys is { } keys
-            ? keys.SelectMany(key => Affected(key, change.Snapshot, before))
-            : All(change.Snapshot);
+        if (change.Keys is not { } keys)
+            return change.Snapshot.ServicesWithHistory; // includes removed services that still have tasks to stop
+        return keys.SelectMany(key => Affected(key, change.Snapshot, before));
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key) =>
         ControllerDecision.Of(ServiceReconciler.Decide(context, new ServiceId(key)));
 
-    /// <summary>Includes removed services that still have tasks to stop.</summary>
-    private static IEnumerable<string> All(StateSnapshot state) => state.ServicesWithHistory;
-
-    private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
-        key.Table switch
+    private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Services or Table.Autoscalers => [key.Key, .. DependentsOf(new ServiceId(key.Key), now, before)],
         Table.Tasks when ServiceToReconcile(
             now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id =>
             [id.Value, .. DependentsOf(id, now, before), .. GlobalsToDrain(key.Key, now, before)],
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
-        Table.Clusters => All(now),
+        Table.Clusters => now.ServicesWithHistory,
         _ => [],
     };
 
     private static ServiceId? ServiceToReconcile(ServiceTask? task, ServiceTask? old) =>
         task is not null && old is not null && IsStillRunning(task, old) ? null : (task ?? old)?.ServiceId;
 
-    /// <summary>The task is still running and only status details changed, which is frequent.</summary>
+    /// <summary>Whether only the status details of a running task changed. This is frequent, and is ignored.</summary>
     private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>
         task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
         && task.Status.Error == old.Status.Error && task.Status.AwaitsMinReady == old.Status.AwaitsMinReady
@@ -53,12 +49,12 @@ public sealed class ServiceController : IController
             Restart = task.Restart,
         };
 
-    /// <summary>The global services, if the task ended on a draining node: their tasks stop after all others.</summary>
+    /// <summary>If the task ended on a draining node, returns the global services, whose tasks stop last.</summary>
     private IReadOnlyCollection<string> GlobalsToDrain(string key, StateSnapshot now, StateSnapshot before)
     {
         if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
             return [];
-        // Includes a task that had to stay for its volume: it ends before the volume has left the node.
+        // A task that had to stay for its volume counts too: it ends before the volume has left the node.
         return (task ?? before.Tasks[key]).NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain
             ? _index.PerNode
             : [];
@@ -67,17 +63,17 @@ public sealed class ServiceController : IController
     private IEnumerable<string> DependentsOf(ServiceId id, StateSnapshot now, StateSnapshot before) =>
         _index.DependentsOf(now.Service(id) ?? before.Service(id));
 
-    /// <summary>A node's state, availability or attributes may move its tasks, or add global tasks.</summary>
+    /// <summary>The services that a change of the node affects: it may move their tasks, or add global tasks.</summary>
     private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)
     {
         var (node, old) = (now.Node(id), before.Node(id));
         var hasChanged = node is null || old is null
             || node.Status.State != old.Status.State || node.Status.IsFenced != old.Status.IsFenced
             || node.Spec.Availability != old.Spec.Availability;
-        return hasChanged || SchedulingEvents.MayChangeFit(node!, old!)
-            ? now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct()
-                .SelectMany(service => DependentsOf(service, now, before).Prepend(service.Value)).Concat(_index.PerNode)
-                .Distinct(StringComparer.Ordinal)
-            : [];
+        if (!hasChanged && !SchedulingEvents.MayChangeFit(node!, old!))
+            return [];
+        var servicesOnNode = now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct();
+        return servicesOnNode.SelectMany(service => DependentsOf(service, now, before).Prepend(service.Value))
+            .Concat(_index.PerNode).Distinct(StringComparer.Ordinal);
     }
 }

@@ -40,7 +40,7 @@ public static class UpdateGate
         ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
             .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>();
 
-    /// <summary>The service was removed from its stack. It serves its routes until another one takes over.</summary>
+    /// <summary>The service was removed from its stack, but serves its routes until another takes them over.</summary>
     private static bool AwaitsPruning(Service service) =>
         service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 

@@ -110,7 +110,6 @@ public static class DeploymentLifecycle
         };
     }
 
-    /// <summary>The revision's deployment is active, and prunes objects or shares a service with the new one.</summary>
     private static bool ConflictsWith(StackRevision revision, Deployment deployment) =>
         revision.Deployment is { IsActive: true } earlier
         && (!earlier.Removals.IsEmpty || earlier.Services.Intersect(deployment.Services).Any());
@@ -118,7 +117,7 @@ public static class DeploymentLifecycle
     private static Decision NextStep(ReconcileContext context, StackRevisions history, StackRevision revision)
     {
         var deployment = revision.Deployment!;
-        // A client that sends its changes one by one has added a revision, which may need the objects to be pruned.
+        // Do not prune if a client that deploys step by step has added a revision, which may need the objects.
         if (!deployment.Removals.IsEmpty
             && history.All.FirstOrDefault(item => item.Number > revision.Number && !item.IsExternal) is { } newer)
             return Updated(Superseded(revision, newer.Number));

@@ -64,7 +64,8 @@ public static class OneShots
         return $"{spec.Name}, which is still running. {advice} {spec.Name}{Namespaces.Flag(spec.Namespace)}";
     }
 
-    /// <summary>Makes each changed service wait for its own running one-shot tasks, and for migrations.</summary>
+    /// <summary>Makes each changed service wait for its own running tasks if it is a one-shot, and for the stack's
+    /// running migrations. A new service waits only if it is a one-shot.</summary>
     /// <param name="before">the view of the stack's namespace without the deployment's changes</param>
     public static IEnumerable<Change> WaitForRunning(StateSnapshot before, StateSnapshot after, string stack)
     {
@@ -102,15 +103,15 @@ public static class OneShots
     }
 
     private static ImmutableArray<Change> ReplaceServiceChange(ImmutableArray<Change> changes, Change update) =>
-        ImmutableArray.CreateRange(changes, entry =>
-            entry.Key == update.Key && entry.Value is Service ? entry with { Value = update.Value } : entry);
+        ImmutableArray.CreateRange(changes, change =>
+            change.Key == update.Key && change.Value is Service ? change with { Value = update.Value } : change);
 
     /// <summary>Finds the specs that depend on the service, in the store's secondary index. If the service runs to
     /// completion, old revisions count too: a rollback can drop the dependency on an unfinished migration.</summary>
     private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.Claims
         .StartingWith(Claim.OnAwaited(service.Namespace, service.Spec.Name))
-        .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
-            ?? (RunsToCompletion(service.Spec) ? state.Revisions.GetValueOrDefault(claim.Value)?.Spec : null))
+        .Select(indexed => state.Services.GetValueOrDefault(indexed.Value)?.Spec
+            ?? (RunsToCompletion(service.Spec) ? state.Revisions.GetValueOrDefault(indexed.Value)?.Spec : null))
         .OfType<ServiceSpec>();
 
     private static bool IsUnscheduledJob(ServiceSpec spec) => spec.Mode.IsJob && !ServiceOptions.Schedule.IsSet(spec);
@@ -129,7 +130,7 @@ public static class OneShots
         return job with { Runs = [.. job.Runs.Select(run => open.Find(item => item.Number == run.Number) ?? run)] };
     }
 
-    /// <summary>Excludes a task that reports an error before starting, such as a failed pull: it did no work.</summary>
+    /// <summary>A task that reports an error before starting, such as a failed pull, does not count.</summary>
     private static bool IsRunning(StateSnapshot state, ServiceTask task) => MayRun(state, task)
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 

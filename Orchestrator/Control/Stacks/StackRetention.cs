@@ -62,7 +62,7 @@ public static class StackRetention
         ];
     }
 
-    /// <summary>Adds the deletion of a stack's history if the changes delete its last object, for any client.</summary>
+    /// <summary>If the changes delete a stack's last object, also deletes the stack's revision history.</summary>
     public static ImmutableArray<Change> WithCleanup(StateSnapshot state, ImmutableArray<Change> changes)
     {
         if (state.Scope is null || !changes.Any(change => change.Kind == ChangeKind.Delete))
@@ -79,7 +79,7 @@ public static class StackRetention
                 continue;
             if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))
                 changes = changes.AddRange(
-                    Delete(state, stack, history.All).Where(row => deletedKeys.Add(row.Key)).ToList());
+                    Delete(state, stack, history.All).Where(change => deletedKeys.Add(change.Key)).ToList());
         }
         return changes;
     }

@@ -9,14 +9,16 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>The services to check. A rollback leaves a failed job as it is, so only its changes count.</summary>
-    private IEnumerable<RecordedService> ChangedBy(StackRevision revision) =>
-        revision.RollbackTo is not null && PreviousOf(revision) is { } earlier
-            ? revision.Services.ExceptBy(
-                earlier.Services.Select(row => (row.Spec.Name, row.Revision)), row => (row.Spec.Name, row.Revision))
+    /// <summary>The services to check for failures. For a rollback, these are only the services that it changed,
+    /// because a rollback leaves a failed job as it is.</summary>
+    private IEnumerable<RecordedService> ServicesToCheck(StackRevision revision) =>
+        revision.RollbackTo is not null && PreviousOf(revision) is { } previous
+            ? revision.Services.ExceptBy(previous.Services.Select(NameAndRevision), NameAndRevision)
             : revision.Services;
 
-    public bool HasFailedUpdate(StackRevision revision) => ChangedBy(revision).Any(recorded =>
+    private static (string, ulong) NameAndRevision(RecordedService recorded) => (recorded.Spec.Name, recorded.Revision);
+
+    public bool HasFailedUpdate(StackRevision revision) => ServicesToCheck(revision).Any(recorded =>
         WasRolledBack(recorded) || IsFailedAddition(revision, recorded) || IsFailedUpdate(recorded));
 
     /// <summary>Whether an update has started tasks, but none is ready. This does not wait for the update's deadline,
@@ -31,7 +33,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
             && tasks.Exists(task => task.Status.State >= TaskState.Starting && now - task.Meta.CreatedAt > StuckAfter);
     });
 
-    private StackRevision? PreviousOf(StackRevision next) => history.LastOrDefault(row => row.Number < next.Number);
+    private StackRevision? PreviousOf(StackRevision next) => history.LastOrDefault(old => old.Number < next.Number);
 
     private bool IsFailedUpdate(RecordedService recorded) => state.ServiceNamed(recorded.Spec.Name) is { } service
         && service.Revision == recorded.Revision && UpdateGate.StatusOf(state, service) is { HasFailed: true };

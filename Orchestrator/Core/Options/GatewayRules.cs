@@ -19,7 +19,6 @@ public static class GatewayRules
     public static bool DependsOnProxy(string label) =>
         IsProxyOption(label) || CanaryOptions.All.Any(option => option.Label == label);
 
-    /// <returns>an error for each option of <see cref="DependsOnProxy"/> whose value is invalid</returns>
     public static IEnumerable<string> InvalidLabels(IReadOnlyDictionary<string, string> labels) => labels
         .Where(label => DependsOnProxy(label.Key))
         .Select(label => ServiceOptions.Find(label.Key)!.Validate(label.Value)).OfType<string>();
@@ -72,15 +71,14 @@ public static class GatewayRules
     private static string? RouteProblem(ServiceSpec spec)
     {
         var domains = GatewayOptions.Domains.Of(spec);
-        if (GatewayOptions.RoutesOf(spec).CountBy(GatewayOptions.NameOf).FirstOrDefault(name => name.Value > 1).Key
-            is { } duplicate)
+        if (FirstDuplicate(GatewayOptions.RoutesOf(spec).Select(GatewayOptions.NameOf)) is { } duplicate)
             return $"route {duplicate} is listed twice in --domain and --domain-redirect: remove one of the two";
         if (domains is [var first, ..] && DomainName.IsWildcard(first.Host)
             && GatewayOptions.Redirects.Of(spec).FirstOrDefault(route => route.RedirectTo.Length == 0) is { } redirect)
             return $"--domain-redirect {redirect.Host} would lead to the first domain, {first.Host}, which is a "
                 + $"wildcard: name the target, as in {redirect.Host}=HOST";
-        if (GatewayOptions.Headers.Of(spec).CountBy(header => header.Name, StringComparer.OrdinalIgnoreCase)
-            .FirstOrDefault(name => name.Value > 1).Key is { } repeated)
+        var headerNames = GatewayOptions.Headers.Of(spec).Select(header => header.Name);
+        if (FirstDuplicate(headerNames, StringComparer.OrdinalIgnoreCase) is { } repeated)
             return $"header {repeated} is listed twice in {GatewayOptions.Headers.Label}: list it once, with its "
                 + "values separated by commas";
         if (ScopedOptions.IsSetOn(spec, DomainName.Any, GatewayOptions.BasicAuth)
@@ -90,4 +88,7 @@ public static class GatewayRules
             return "--domain-strip-prefix requires a domain with a path, such as example.com/api";
         return null;
     }
+
+    private static string? FirstDuplicate(IEnumerable<string> names, StringComparer? comparer = null) =>
+        names.CountBy(name => name, comparer).FirstOrDefault(count => count.Value > 1).Key;
 }

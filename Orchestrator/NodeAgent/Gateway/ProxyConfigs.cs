@@ -5,9 +5,9 @@ namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
 /// Derives the configuration of a node's HTTP proxy from its desired network state. The proxy routes domains, like an
-/// Ingress, and implements the service mesh: nftables redirects local tasks' connections to the proxy if they go to a
-/// mesh target, which is a virtual IP and port. A service name, like a Kubernetes Service, has its own virtual IP. Its
-/// ports are additional mesh targets, called aliases. Pure.
+/// Ingress. It also implements the service mesh: nftables redirects local tasks' connections to the proxy if they go to
+/// the virtual IP and HTTP port of a service (a <see cref="MeshTarget"/>). A Kubernetes Service (in <c>view.Names</c>)
+/// has its own virtual IP, so each of its ports is an additional target (a <see cref="MeshAlias"/>). Pure.
 /// </summary>
 internal static class ProxyConfigs
 {
@@ -90,9 +90,9 @@ internal static class ProxyConfigs
             .. from service in view.Services.Values
                let isInMesh = service.Http is { MeshPorts.IsEmpty: false } || retained.Contains(service.Id)
                where isInMesh || service.Http is not null
-               let entry = ConfigOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
-               where !entry.Http.Routes.IsEmpty || !entry.VirtualAddresses.IsEmpty || entry.Http.IsAuthServer
-               select entry,
+               let config = ConfigOf(service, isInMesh ? networks : []) with { Aliases = [.. aliases[service.Id]] }
+               where !config.Http.Routes.IsEmpty || !config.VirtualAddresses.IsEmpty || config.Http.IsAuthServer
+               select config,
         ];
     }
 
@@ -104,15 +104,15 @@ internal static class ProxyConfigs
             where name.Address is not null && networks.Contains(name.Spec.Network)
             from service in backends.Value.ServicesOf(name)
             from port in NameBackends.MeshPortsOf(name, service)
-            from address in NonEmpty(name.Address!.Address, name.Address.Address6)
+            from address in BothFamilies(name.Address!.Address, name.Address.Address6)
             select (service.Id, Alias: new MeshAlias
             {
                 Address = address, Port = port.Port, TargetPort = port.TargetPort, BySource = name.Spec.BySource,
             })).ToLookup(pair => pair.Id, pair => pair.Alias);
     }
 
-    /// <summary>Keeps each removed alias for its open connections. The alias is dropped when no service name has its IP
-    /// any more, or when another mesh target takes its IP and port.</summary>
+    /// <summary>Keeps each removed alias, so that its open connections continue. The alias is dropped when no
+    /// Kubernetes Service has its IP any more, or when another target takes its IP and port.</summary>
     private static ImmutableArray<ProxyService> WithFormerAliases(
         ImmutableArray<ProxyService> services, NetworkView view, ProxyConfig? before)
     {
@@ -120,7 +120,7 @@ internal static class ProxyConfigs
             return services;
         var current = MeshTargets(services).ToHashSet();
         var addresses = view.Names.Values.Select(name => name.Address).OfType<NetworkAddress>()
-            .SelectMany(address => NonEmpty(address.Address, address.Address6)).ToHashSet();
+            .SelectMany(address => BothFamilies(address.Address, address.Address6)).ToHashSet();
         var former = (
             from service in before.Services
             from alias in service.Aliases
@@ -172,7 +172,7 @@ internal static class ProxyConfigs
         VirtualAddresses =
         [
             .. service.Endpoints.Where(endpoint => networks.Contains(endpoint.Network))
-                .SelectMany(endpoint => NonEmpty(endpoint.Address, endpoint.Address6)),
+                .SelectMany(endpoint => BothFamilies(endpoint.Address, endpoint.Address6)),
         ],
         Policy = service.Policy,
         BySource = service.BySource,
@@ -191,7 +191,7 @@ internal static class ProxyConfigs
         IsRemote = task.Node != view.Self,
     };
 
-    /// <summary>Includes the tasks that are starting or stopping, and those of a removed service.</summary>
+    /// <summary>All of this node's tasks, even those that are starting, stopping or of a removed service.</summary>
     private static IEnumerable<ProxyCaller> CallersOf(NetworkView view) =>
         from task in view.Tasks.Values
         where IsCaller(task, view)
@@ -207,8 +207,8 @@ internal static class ProxyConfigs
     private static bool IsCaller(RoutedTask task, NetworkView view) => task.Node == view.Self && !task.IsStandalone;
 
     private static IEnumerable<string> AddressesOf(RoutedTask task) =>
-        task.Addresses.SelectMany(address => NonEmpty(address.Address, address.Address6));
+        task.Addresses.SelectMany(address => BothFamilies(address.Address, address.Address6));
 
-    private static IEnumerable<string> NonEmpty(string address, string address6) =>
+    private static IEnumerable<string> BothFamilies(string address, string address6) =>
         new[] { address, address6 }.Where(text => text.Length > 0);
 }

@@ -8,8 +8,8 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step. Fencing stops a
-/// task regardless of its desired state. <see cref="TaskRecord.Dropped"/> means that the managers deleted it.</summary>
+/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step. A fenced task
+/// stops regardless of its desired state. <see cref="TaskRecord.Dropped"/> means that managers deleted it.</summary>
 public static class TaskStepper
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
@@ -42,9 +42,9 @@ public static class TaskStepper
             step = inPlace;
         else if (task.IsPod)
             step = PodStepper.Decide(task, seen, step, now);
-        return step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.MaxBackoff
-            ? new Step.Wait(retry)
-            : step;
+        if (step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.MaxBackoff)
+            return new Step.Wait(retry);
+        return step;
     }
 
     /// <summary>Deletion overrides a terminal state, which overrides fencing and the desired state.</summary>
@@ -100,9 +100,8 @@ public static class TaskStepper
     };
 
     /// <summary>Waits for open connections to finish, because many programs drop them on the stop signal. The managers
-    /// have already stopped new connections. It waits for any connection until <see cref="DrainTimeout"/>, for those
-    /// with unread data until <see cref="UnreadTimeout"/>, and for proxied requests until the stop grace period
-    /// ends.</summary>
+    /// have already stopped new connections. Idle connections get <see cref="DrainTimeout"/>, those with unread data
+    /// get <see cref="UnreadTimeout"/>, and proxied requests get the stop grace period.</summary>
     /// <returns>null when the container may be stopped</returns>
     internal static Step? Drain(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
     {
@@ -395,7 +394,6 @@ public abstract record Step
     /// <param name="Ports">TCP ports in its own network</param>
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
-        /// <summary>The program need not listen on all of the ports.</summary>
         public bool OneIsEnough { get; init; }
     }
 
@@ -418,19 +416,16 @@ public abstract record Step
     /// <summary>Find the container whose id is not known, if there is one.</summary>
     public sealed record Locate : Call;
 
-    /// <summary>Adopt this status and report it to the managers.</summary>
+    /// <summary>Adopt this status and report it to the managers. Each property that is not null replaces the property
+    /// of the same name in the <see cref="TaskRecord"/>.</summary>
     public sealed record Report(TaskStatus Status) : Step
     {
-        /// <summary>If not null, the next <see cref="TaskRecord.RestartAt"/>.</summary>
         public DateTimeOffset? RestartAt { get; init; }
 
-        /// <summary>If not null, the next <see cref="TaskRecord.ShortRuns"/>.</summary>
         public int? ShortRuns { get; init; }
 
-        /// <summary>If not null, the next <see cref="TaskRecord.LongRequests"/>.</summary>
         public LongRequests? LongRequests { get; init; }
 
-        /// <summary>If not null, the drain starts again at this time.</summary>
         public DateTimeOffset? DrainingSince { get; init; }
     }
 
@@ -459,7 +454,6 @@ public abstract record InspectResult
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
     public ImmutableArray<ContainerObservation>? PodContainers { get; init; }
 
-    /// <summary>The main container or another container of the pod is running.</summary>
     public bool AnyRunning => this is Seen { Container.State: ContainerState.Running }
         || (PodContainers is { } others && others.Any(container => container.State == ContainerState.Running));
 

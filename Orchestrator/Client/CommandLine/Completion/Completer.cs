@@ -7,6 +7,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.CommandLine.Completion;
 
+/// <summary>Computes the candidates for shell completion of a command line.</summary>
 /// <param name="names">lists the existing objects of a kind; empty if the daemon cannot be queried</param>
 internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
 {
@@ -29,7 +30,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             return Task.FromResult<IReadOnlyList<string>>(
                 found.Args.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed));
         var command = build();
-        if (PendingOption(command, before) is { } option)
+        if (OptionAwaitingValue(command, before) is { } option)
             return option.Name switch
             {
                 "--network" or "--network-add" or "--network-rm" => names(NetworkClient.Kind),
@@ -43,13 +44,14 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             : ArgumentsAsync(command, found.Args.Count);
     }
 
-    private string[] GroupCandidates(FoundCommand found, string typed) =>
-        typed.StartsWith('-') && found.Depth == 0
-        ? GlobalOptions.Names
-        : [
-            .. found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name),
-            .. found.Depth == 0 ? HostCommands.Select(host => host.Name) : [],
-        ];
+    private string[] GroupCandidates(FoundCommand found, string typed)
+    {
+        var isTopLevel = found.Depth == 0;
+        if (isTopLevel && typed.StartsWith('-'))
+            return GlobalOptions.Names;
+        var subcommands = found.Entry.Children.Where(child => !child.Hidden).Select(child => child.Name);
+        return isTopLevel ? [.. subcommands, .. HostCommands.Select(host => host.Name)] : [.. subcommands];
+    }
 
     private string[] HostCandidates(FoundCommand found, string typed)
     {
@@ -62,8 +64,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             : [.. command.Subcommands.Select(sub => sub.Name)];
     }
 
-    /// <summary>The flag whose value is being typed.</summary>
-    private static Option? PendingOption(CliCommand command, List<string> before) =>
+    private static Option? OptionAwaitingValue(CliCommand command, List<string> before) =>
         before.Count == 0 || before[^1].Contains('=', StringComparison.Ordinal) ? null
             : command.Options.FirstOrDefault(option =>
                 option.ValueType != typeof(bool) && (option.Name == before[^1] || option.Aliases.Contains(before[^1])));

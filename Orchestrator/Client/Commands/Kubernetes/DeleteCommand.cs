@@ -106,7 +106,7 @@ internal static class DeleteCommand
         Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRunSuffix,
         CancellationToken ct)
     {
-        var (isFound, hasNamespace) = (deletion.Found.Contains(name), deletion.Change is not null);
+        var (isFound, hasNamespace) = (deletion.Existing.Contains(name), deletion.Change is not null);
         if (!isFound && name.Kind == KubeKind.Pod && hasNamespace && !run.Has(KubectlFlags.Files))
             isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRunSuffix is not null, ct);
         var dataNote = name.Kind == KubeKind.Claim && hasNamespace
@@ -177,8 +177,7 @@ internal static class DeleteCommand
         }, ct);
     }
 
-    /// <param name="Found">the names whose objects exist</param>
     /// <param name="Change">null if the namespace does not exist</param>
     private sealed record Deletion(
-        string Ns, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Found, AppliedNamespace? Change);
+        string Ns, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Existing, AppliedNamespace? Change);
 }

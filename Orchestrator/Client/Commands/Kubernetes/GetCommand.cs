@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class GetCommand
 {
     private const string Selector = "--selector";
-    private const string AllFlag = NamespacedLists.FlagName;
+    private const string AllNamespaces = NamespacedLists.FlagName;
     private const string Output = "--output";
     private const string NoHeaders = "--no-headers";
     private const string IgnoreMissing = "--ignore-not-found";
@@ -44,9 +44,9 @@ internal static class GetCommand
         var output = run.Choice(Output, "wide", "name", "json");
         var matches = run.Read(Selector, run.Text(Selector) ?? "", SelectorSyntax.Parse);
         var (kinds, names) = ParseKindsAndNames(run.Arguments);
-        if (names.Count > 0 && (run.Has(Selector) || run.IsOn(AllFlag)))
-            throw CliException.Usage($"names cannot be combined with {Selector} or {AllFlag}");
-        var current = run.IsOn(AllFlag) ? null : await TargetNamespaces.CurrentAsync(run, ct);
+        if (names.Count > 0 && (run.Has(Selector) || run.IsOn(AllNamespaces)))
+            throw CliException.Usage($"names cannot be combined with {Selector} or {AllNamespaces}");
+        var current = run.IsOn(AllNamespaces) ? null : await TargetNamespaces.CurrentAsync(run, ct);
         var rows = (await ReadRowsAsync(run, current, kinds, ct))
             .FindAll(row => matches(row.Labels ?? ImmutableDictionary<string, string>.Empty));
         var found = names.Select(name => (Name: name, Row: KubeListing.Find(rows, name))).ToList();
@@ -93,8 +93,10 @@ internal static class GetCommand
     {
         var hasOnlyKinds = arguments is [var only] && !only.Contains('/', StringComparison.Ordinal);
         var names = hasOnlyKinds ? [] : KubeName.Parse(arguments);
-        var kinds = (names.Count > 0 ? names.Select(name => name.Kind) : arguments[0].Split(',')
-            .SelectMany(word => word == All ? KubeKind.Listed : [KubeKind.Parse(word)])).Distinct().ToList();
+        var requested = names.Count > 0
+            ? names.Select(name => name.Kind)
+            : arguments[0].Split(',').SelectMany(word => word == All ? KubeKind.Listed : [KubeKind.Parse(word)]);
+        var kinds = requested.Distinct().ToList();
         if (kinds.Find(kind => !KubeKind.Listed.Contains(kind)) is not { } unsupported)
             return (kinds, names);
         var command = unsupported.Name switch
@@ -137,7 +139,7 @@ internal static class GetCommand
 
         IEnumerable<(string Header, string Text)> CellsOf(KubeRow row)
         {
-            if (run.IsOn(AllFlag))
+            if (run.IsOn(AllNamespaces))
                 yield return ("NAMESPACE", row.Namespace);
             yield return ("NAME", withKinds ? row.Name.ToString() : row.Name.Name);
             foreach (var cell in row.Cells.Append(("AGE", KubeRow.Age(run.Now - row.CreatedAt)))

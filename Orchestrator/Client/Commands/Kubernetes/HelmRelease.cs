@@ -10,10 +10,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Plans <c>helm install</c> or <c>helm upgrade</c>. Hooks become jobs with dependencies, so the managers run
-/// them in order without a client. There is no release record. Instead, labels hold a digest of the files, so the same
-/// files give the same plan. A deployment counts as an install until the install hooks have completed, and afterwards
-/// while the digest equals the installed one. Any other deployment is an upgrade. Pure.</summary>
+/// <summary>Plans <c>helm install</c> or <c>helm upgrade</c>. Helm hooks become jobs with dependencies, so the managers
+/// run them in order without a client. No release record is stored. Instead, service labels hold a digest of the
+/// manifests, so the same manifests give the same plan. A deployment is an install if the install hooks have not
+/// completed yet, or if its digest equals that of the install. Any other deployment is an upgrade. Pure.</summary>
 internal sealed class HelmRelease
 {
     /// <summary>The container label that holds a hook's run ID. Changing the ID runs the hook again.</summary>
@@ -25,7 +25,7 @@ internal sealed class HelmRelease
     private readonly string _action = HelmHook.Upgrade;
     private readonly bool _forcesUpgrade;
     private readonly bool _isInstalling;
-    private readonly bool _repeatsRelease;
+    private readonly bool _isSameRelease;
 
     /// <param name="firstAttempt">an earlier plan whose <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
@@ -46,16 +46,16 @@ internal sealed class HelmRelease
         var repeatsInstall = !_forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallDigest);
         if (_isInstalling || repeatsInstall)
             _action = HelmHook.Install;
-        _repeatsRelease = repeatsInstall || ReusesHookRun();
+        _isSameRelease = repeatsInstall || ReusesHookRun();
         Plan = Plan with { Services = [.. ServicesInHookOrder()] };
     }
 
     public StackPlan Plan { get; }
 
-    /// <summary>Whether to plan again as an upgrade: the plan repeats the last release, but something that the digest
-    /// omits has changed. That is a secret's or config's value, a Service's settings, or a tag's image.</summary>
+    /// <summary>Whether to plan again as an upgrade. This is needed if the digest is unchanged, but something outside
+    /// it has changed: the data of a secret or config, a Service's settings, or the image behind a tag.</summary>
     /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackSteps steps) => _repeatsRelease && !_isInstalling && HasChangesOutsideDigest(steps);
+    public bool NeedsUpgrade(StackSteps steps) => _isSameRelease && !_isInstalling && HasChangesOutsideDigest(steps);
 
     private static bool HasChangesOutsideDigest(StackSteps steps) =>
         steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
@@ -96,7 +96,7 @@ internal sealed class HelmRelease
     private static ImmutableSortedDictionary<string, string> Sorted(IReadOnlyDictionary<string, string>? labels) =>
         labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
-    /// <summary>The deployed services that the files still define. Others have an earlier release's labels.</summary>
+    /// <summary>The deployed services that are still in the manifests. Others have an older release's labels.</summary>
     private List<ServiceDto> DeployedServicesInFiles()
     {
         var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
@@ -176,9 +176,9 @@ internal sealed class HelmRelease
 
     private ServiceSpecDto ForPhase(ServiceSpecDto spec, string phase)
     {
-        // A hook for both phases needs two jobs, and so a second name.
-        var isSecondRun = phase == $"post-{_action}" && HookOf(spec.Labels)!.Events.Contains($"pre-{_action}");
-        var name = isSecondRun ? ObjectNames.OfService($"{spec.Name}-post") : spec.Name!;
+        // A hook that runs both before and after the workloads needs two jobs, and so a second name.
+        var isSecondJob = phase == $"post-{_action}" && HookOf(spec.Labels)!.Events.Contains($"pre-{_action}");
+        var name = isSecondJob ? ObjectNames.OfService($"{spec.Name}-post") : spec.Name!;
         var container = spec.TaskTemplate!.ContainerSpec!;
         return spec with
         {

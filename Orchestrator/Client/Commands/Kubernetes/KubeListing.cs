@@ -19,10 +19,10 @@ internal static class KubeListing
         var services = await run.Api.ListServicesAsync(null, withStatus: true, ct);
         var workloads = services.Select(service => new KubeWorkload(service)).ToList();
         var listed = workloads.FindAll(item => item.Name.Kind != KubeKind.Pod && kinds.Contains(item.Name.Kind));
-        var hasPods = kinds.Contains(KubeKind.Pod) && workloads.Count > 0;
-        IReadOnlyList<TaskDto> all =
-            hasPods || listed.Count > 0 ? await run.Api.ListTasksAsync(hasPods ? [] : ActiveFilters, ct) : [];
-        var tasks = all.ToLookup(task => task.ServiceId);
+        var listsPods = kinds.Contains(KubeKind.Pod) && workloads.Count > 0;
+        IReadOnlyList<TaskDto> allTasks =
+            listsPods || listed.Count > 0 ? await run.Api.ListTasksAsync(listsPods ? [] : ActiveFilters, ct) : [];
+        var tasks = allTasks.ToLookup(task => task.ServiceId);
         var rows = new List<KubeRow>();
         if (listed.Count > 0)
         {
@@ -31,7 +31,7 @@ internal static class KubeListing
             upToDate.ExceptWith((await PodDeletion.PendingAsync(run, listed, ct)).Select(task => task.Id));
             rows.AddRange(listed.Select(item => WorkloadRows.Of(item, tasks[item.Service.Id], upToDate, run.Now)));
         }
-        if (hasPods)
+        if (listsPods)
         {
             var hosts = (await run.Api.ListNodesAsync(null, ct))
                 .ToDictionary(node => node.Id, node => node.Description.Hostname ?? node.Id, StringComparer.Ordinal);

@@ -44,9 +44,7 @@ internal static class PortFormat
         $"*:{Range(first.PublishedPort, last.PublishedPort)}->{Range(first.TargetPort, last.TargetPort)}"
         + $"/{first.Protocol ?? "tcp"}";
 
-    private static string Range(uint first, uint last) => first == last
-        ? Numbers.Text(first)
-        : string.Create(CultureInfo.InvariantCulture, $"{first}-{last}");
+    private static string Range(uint first, uint last) => first == last ? Numbers.Text(first) : $"{first}-{last}";
 
     private static string Describe(PortConfigDto port)
     {
@@ -55,8 +53,7 @@ internal static class PortFormat
             : ip.Contains(':', StringComparison.Ordinal) ? $"[{ip}]" : ip;
         if (port.PublishedPort == 0)
             return $"{address}->{target}";
-        var end = port.PublishedPortEnd is null or 0 ? "" : string.Create(
-            CultureInfo.InvariantCulture, $"-{port.PublishedPortEnd}");
+        var end = port.PublishedPortEnd is null or 0 ? "" : $"-{port.PublishedPortEnd}";
         return string.Create(CultureInfo.InvariantCulture, $"{address}:{port.PublishedPort}{end}->{target}");
     }
 }

@@ -6,23 +6,21 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The changes that turn a deployed stack into the one that its files describe (the plan). "Manifests" are
-/// Kubernetes files, as opposed to Compose files.</summary>
+/// <summary>The changes that turn a deployed stack into the one that its files describe (the plan). The steps for
+/// secrets, configs, services and Kubernetes Services also include the objects that do not change. The
+/// <c>Before</c> of a step is null if its object does not exist yet.</summary>
 internal sealed record StackSteps
 {
     /// <summary>The networks to create. Existing networks cannot be changed.</summary>
     public ImmutableArray<NetworkCreateDto> Networks { get; init; } = [];
 
-    /// <summary>Includes the unchanged ones.</summary>
     public ImmutableArray<FileStep> Secrets { get; init; } = [];
 
-    /// <inheritdoc cref="Secrets"/>
     public ImmutableArray<FileStep> Configs { get; init; } = [];
 
-    /// <inheritdoc cref="Secrets"/>
     public ImmutableArray<ServiceStep> Services { get; init; } = [];
 
-    /// <summary>The service names, which correspond to Kubernetes Services. Includes the unchanged ones.</summary>
+    /// <summary>The Kubernetes Services, which the API calls service names.</summary>
     public ImmutableArray<ServiceNameStep> Names { get; init; } = [];
 
     /// <summary>Only the backup policies that change.</summary>
@@ -38,10 +36,9 @@ internal sealed record StackSteps
 
     public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
 
-    /// <summary>Only those that came from manifests.</summary>
+    /// <summary>Only secrets and configs that came from Kubernetes manifests are removed.</summary>
     public ImmutableArray<TaskFileDto> RemovedSecrets { get; init; } = [];
 
-    /// <inheritdoc cref="RemovedSecrets"/>
     public ImmutableArray<TaskFileDto> RemovedConfigs { get; init; } = [];
 
     /// <summary>Those of <see cref="StackPlan.LocalFolders"/> that no service mounts yet.</summary>
@@ -118,9 +115,8 @@ internal sealed record StackSteps
         var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return this with
         {
-            Removed =
-                [.. state.Services.Where(x => IsInStack(x.Spec.Labels) && !services.Contains(x.Spec.Name))],
-            RemovedNames = [.. state.Names.Where(x => IsInStack(x.Spec.Labels) && !names.Contains(x.Spec.Name))],
+            Removed = [.. state.Services.Where(old => IsInStack(old.Spec.Labels) && !services.Contains(old.Spec.Name))],
+            RemovedNames = [.. state.Names.Where(old => IsInStack(old.Spec.Labels) && !names.Contains(old.Spec.Name))],
             RemovedSecrets = PrunedFiles(plan.Secrets, state.Secrets),
             RemovedConfigs = PrunedFiles(plan.Configs, state.Configs),
             RemovedBackups = UndeclaredPolicies(plan, state),
@@ -141,7 +137,7 @@ internal sealed record StackSteps
         ];
     }
 
-    /// <summary>Pruned services whose volumes pass to another service, as after a rename. They stop first.</summary>
+    /// <summary>The pruned services that must stop first, because another service takes over their volumes.</summary>
     public ImmutableArray<ServiceDto> ReplacedWriters()
     {
         var handover = new Core.Model.WriterHandover<ServiceSpecDto>(
@@ -191,7 +187,7 @@ internal sealed record StackSteps
         (first ?? ImmutableDictionary<string, string>.Empty).ToHashSet()
             .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
 
-    /// <summary>Keeps the stored ForceUpdate counter, which the files cannot specify.</summary>
+    /// <summary>Builds the spec to send. It keeps the stored ForceUpdate counter, which files cannot specify.</summary>
     /// <param name="keepsScale">a spec without a replica count keeps the current count</param>
     private static ServiceStep Step(PlannedService planned, ServiceDto? before, bool keepsScale)
     {
@@ -233,18 +229,14 @@ internal enum FileStepKind
     Label,
 }
 
-/// <summary>A secret or a config.</summary>
 /// <param name="Wanted">null for an external object, which is left unchanged</param>
-/// <param name="Before">null if it does not exist yet</param>
 internal sealed record FileStep(string Name, TaskFileSpecDto? Wanted, TaskFileDto? Before, FileStepKind Kind);
 
-/// <param name="Before">null if it does not exist yet</param>
 internal sealed record ServiceNameStep(ServiceNameSpecDto Wanted, ServiceNameDto? Before)
 {
     public bool IsChange => Before is null || !ServiceNameRules.AreSame(Wanted, Before.Spec);
 }
 
-/// <param name="Before">null if it does not exist yet</param>
 internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
 {
     /// <summary>Credentials for the image's registry; null keeps the stored ones.</summary>

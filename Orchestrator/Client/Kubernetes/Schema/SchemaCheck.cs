@@ -2,6 +2,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes.Schema;
 
+/// <summary>Validates a Kubernetes manifest against the schema of the fields that swarmnet knows.</summary>
 internal static class SchemaCheck
 {
     /// <summary>Reports unknown fields, wrong types, and the fields that are warned about or refused.</summary>

@@ -31,14 +31,18 @@ internal static class ServiceDomains
         return WithExposedPort(labels, spec, service);
     }
 
+    /// <summary>Replaces the Compose service names in the allow-list with their names in the cluster.</summary>
     private static ImmutableSortedDictionary<string, string> RenameCallers(
-        ImmutableSortedDictionary<string, string> labels, Stack stack) =>
-        NetworkPolicyOptions.AllowFrom.Read(labels) is { IsEmpty: false } callers
-            ? labels.SetItem(NetworkPolicyOptions.AllowFrom.Label, string.Join(',', callers.Select(caller =>
-                caller is { Namespace: null, IsNone: false } && stack.Services.Defines(caller.Service)
-                    ? caller with { Service = stack.Naming.HostNameOf(caller.Service) }
-                    : caller)))
-            : labels;
+        ImmutableSortedDictionary<string, string> labels, Stack stack)
+    {
+        if (NetworkPolicyOptions.AllowFrom.Read(labels) is not { IsEmpty: false } callers)
+            return labels;
+        var renamed = callers.Select(caller =>
+            caller is { Namespace: null, IsNone: false } && stack.Services.Defines(caller.Service)
+                ? caller with { Service = stack.Naming.HostNameOf(caller.Service) }
+                : caller);
+        return labels.SetItem(NetworkPolicyOptions.AllowFrom.Label, string.Join(',', renamed));
+    }
 
     /// <summary>Validates htpasswd files early: the managers see a new secret only during the deployment.</summary>
     private static void CheckPasswords(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)

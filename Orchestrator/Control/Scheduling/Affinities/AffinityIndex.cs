@@ -4,8 +4,8 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>Like Kubernetes' pod (anti-)affinity: finds the nodes with a matching service, task or image, including the
-/// placements of this scheduler pass. A group is a set of identical tasks. Nodes are indexes into the table.</summary>
+/// <summary>Finds the nodes that match an affinity to a service, task or image, as for Kubernetes' pod (anti-)affinity.
+/// Tasks placed earlier in this scheduler pass count too. A node is an index into the candidate table.</summary>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
@@ -26,7 +26,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             [.. parsed.All.Select(affinity => TermOf(affinity, request))], this, parsed.HasInvalid);
     }
 
-    /// <summary>The services that the group has a hard, positive affinity to.</summary>
+    /// <summary>The services that the request's tasks have a required affinity to (not an anti-affinity).</summary>
     public IEnumerable<ServiceId> NeededBy(SchedulingRequest request) => PlacementLabels.Parsed(request.Spec).All
         .Where(affinity => affinity is { IsSoft: false, IsNegative: false })
         .SelectMany(affinity => affinity.Key switch
@@ -89,7 +89,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         .Select(usage => table.Find(usage.Key)).OfType<Candidate>()
         .Where(candidate => includeLost || candidate.Node.IsReady || HasDesiredTask(service, candidate))
         .Select(candidate => candidate.Index)
-        .Concat(placed.Of(service).Select(entry => entry.Node));
+        .Concat(placed.Of(service).Select(placement => placement.Node));
 
     private bool HasDesiredTask(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
         .Any(task => task.ServiceId == service && task.Desired <= TaskState.Complete && !HasReplacement(task));
@@ -108,7 +108,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return nodes;
     }
 
-    /// <summary>The task's node has or will pull the image. Engines list no tag of an image pinned by digest.</summary>
+    /// <summary>Tasks are checked too, because an engine lists no tag for an image that was pulled by digest.</summary>
     private bool UsesImage(Affinity affinity, ServiceTask task)
     {
         if (!task.Status.State.HoldsResources())
@@ -120,7 +120,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return affinity.MatchesAny(names.AsSpan());
     }
 
-    /// <summary>The services that match the affinity, possibly including the group's own.</summary>
+    /// <summary>The services that match the affinity, possibly including the request's own service.</summary>
     private ImmutableArray<ServiceId> ServicesOf(Affinity affinity, SchedulingRequest request)
     {
         var key = affinity.IncludesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
@@ -181,18 +181,18 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     /// <summary>Scans the stored tasks on the first call. Later calls check only the new placements.</summary>
     private HashSet<int> NodesByTask(Affinity affinity)
     {
-        if (!_nodesByTask.TryGetValue(affinity.Text, out var found))
-            found = ([.. state.Tasks.Values
-                .Where(task => task.NodeId is not null && task.Status.State.HoldsResources()
-                    && MatchesTask(affinity, task))
-                .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>()], 0);
-        for (; found.PlacementsChecked < placed.Count; found.PlacementsChecked++)
-            if (state.SpecOf(placed[found.PlacementsChecked].Task).Namespace == state.Scope
-                && MatchesTask(affinity, placed[found.PlacementsChecked].Task))
-                found.Nodes.Add(placed[found.PlacementsChecked].Node);
-        _nodesByTask[affinity.Text] = found;
-        return found.Nodes;
+        if (!_nodesByTask.TryGetValue(affinity.Text, out var cached))
+            cached = (Nodes: [.. NodesOfStoredTasks(affinity)], PlacementsChecked: 0);
+        for (var i = cached.PlacementsChecked; i < placed.Count; i++)
+            if (state.SpecOf(placed[i].Task).Namespace == state.Scope && MatchesTask(affinity, placed[i].Task))
+                cached.Nodes.Add(placed[i].Node);
+        _nodesByTask[affinity.Text] = (cached.Nodes, placed.Count);
+        return cached.Nodes;
     }
+
+    private IEnumerable<int> NodesOfStoredTasks(Affinity affinity) => state.Tasks.Values
+        .Where(task => task.NodeId is not null && task.Status.State.HoldsResources() && MatchesTask(affinity, task))
+        .Select(task => table.Find(task.NodeId!.Value.Value)?.Index).OfType<int>();
 
     private bool MatchesTask(Affinity affinity, ServiceTask task)
     {

@@ -3,8 +3,8 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>
-/// One affinity rule of a group (a batch of identical pending tasks), like a Kubernetes PodAffinityTerm. Tracks the
-/// nodes and topology domains that match it while the group is placed. A negative rule is an anti-affinity.
+/// One affinity rule of a group of identical pending tasks, like a Kubernetes PodAffinityTerm. It tracks the matching
+/// nodes and topology domains (such as zones) while the group is placed. A negative rule is an anti-affinity.
 /// </summary>
 /// <param name="matchesSelf">the rule selects the group's own tasks</param>
 internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, CandidateTable table)
@@ -19,9 +19,10 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     private bool AllowsAnyDomain => matchesSelf && !affinity.IsNegative
         && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
 
-    /// <summary>Only nodes with a match are eligible.</summary>
+    /// <summary>Whether the rule excludes every node that has no matching task.</summary>
     public bool RequiresMatch => !affinity.IsNegative && !affinity.IsSoft && !AllowsAnyDomain;
 
+    /// <summary>Whether a node that has no matching task satisfies the rule.</summary>
     public bool IsMetWithoutMatch => affinity.IsNegative || AllowsAnyDomain;
 
     public bool MatchesSelf => matchesSelf;
@@ -29,6 +30,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
     public bool IsMet(Candidate candidate) =>
         AllowsAnyDomain ? HasDomain(candidate) : Matches(candidate) != affinity.IsNegative;
 
+    /// <summary>Records that the node has a matching task.</summary>
     /// <returns>whether this is the first match in the node's domain, or on the node if there is no topology</returns>
     public bool Add(Candidate candidate)
     {
@@ -38,7 +40,8 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
         return topology.ValueOf(candidate.Node) is { } domain && _domains.Add(domain);
     }
 
-    /// <summary>The nodes of all matching domains or, while any domain is allowed, the nodes in no domain.</summary>
+    /// <summary>The nodes that this rule scores differently from all others: those in a matching domain or, while any
+    /// domain is allowed, those that lack the topology label.</summary>
     public IEnumerable<int> NodesWithOwnRank(AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
@@ -61,8 +64,8 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
             Add(table[node]);
     }
 
-    private bool HasDomain(Candidate candidate) => affinity.Topology?.ValueOf(candidate.Node) is not null
-        || affinity.Topology is null;
+    private bool HasDomain(Candidate candidate) =>
+        affinity.Topology is not { } topology || topology.ValueOf(candidate.Node) is not null;
 
     private bool Matches(Candidate candidate)
     {

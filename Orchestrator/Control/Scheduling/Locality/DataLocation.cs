@@ -51,9 +51,9 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
                 $"is excluded ({detail.Problem}): change the constraint or the labels",
             _ => $"cannot take the task ({detail.Problem}): {detail.Remedy}",
         };
-        return new($"{volume}, which {why}; or {volume.RelocationAdvice}", volume.Nodes.Length > 1
-            ? WakeEvents.All
-            : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels);
+        var retryOn =
+            volume.Nodes.Length > 1 ? WakeEvents.All : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels;
+        return new($"{volume}, which {why}; or {volume.RelocationAdvice}", retryOn);
     }
 
     /// <summary>Advice on bringing data from two nodes to one. Data on a lost node cannot be moved.</summary>
@@ -97,9 +97,15 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public string CliArguments => EngineNames.Arguments(Name);
 
-    public RefusalDetail Detail => new(LockReason ?? ToString(), LockReason is not null ? "the task starts afterwards"
-        : IsAmbiguous ? $"choose the copy that has the data with swarmnet volume reset --node NODE {CliArguments}"
-        : $"keep the data by making that node available; or {RelocationAdvice}");
+    public RefusalDetail Detail => new(LockReason ?? ToString(), Remedy);
+
+    private string Remedy => this switch
+    {
+        { LockReason: not null } => "the task starts afterwards",
+        { IsAmbiguous: true } =>
+            $"choose the copy that has the data with swarmnet volume reset --node NODE {CliArguments}",
+        _ => $"keep the data by making that node available; or {RelocationAdvice}",
+    };
 
     public bool IsOn(NodeId id) => Nodes.Any(node => node.Id == id);
 

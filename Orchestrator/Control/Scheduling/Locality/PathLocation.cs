@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Describes the node to which a service's host paths pin it, and how to change it.</summary>
+/// <summary>For error messages: names the node that has a service's bind mount paths, and how to change it.</summary>
 /// <param name="pin">that node and its paths; there is at least one path</param>
 public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPathPin pin)
 {
@@ -11,18 +11,21 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath
     /// <summary>The path shown in messages. Prefers a writable one: data matters more than configuration.</summary>
     public string Source => (pin.Paths.FirstOrDefault(path => path.IsWritable) ?? pin.Paths[0]).Source;
 
-    /// <param name="target">null suggests a node that suits the service</param>
+    /// <param name="target">the node to move the paths to; null suggests a node that suits the service</param>
     public string Advice(NodeId? target = null)
     {
-        var node = target is { } id ? state.Node(id) : state.Nodes.Values
-            .Where(peer => peer.Id != pin.NodeId && peer.IsSchedulable && PlacementFit.Allows(peer, spec))
-            .MinBy(peer => peer.Description.Hostname != Hostname);
+        var node = target is { } id ? state.Node(id) : SuggestNode();
         var name = node?.Description.Hostname;
-        // A host that has joined again shares its name with its old node.
+        // A host that has joined again shares its name with its old node, so only the node ID is unambiguous.
         var argument = name == Hostname ? node!.Key : name ?? "NODE";
         return $"copy the project folder to {name ?? "another node"}, then run swarmnet volume reset --node "
             + $"{argument} {ShellWords.Quote(Source)}{Namespaces.Flag(spec.Namespace)}";
     }
+
+    /// <summary>Prefers the same host, if it has joined again as a new node.</summary>
+    private Node? SuggestNode() => state.Nodes.Values
+        .Where(node => node.Id != pin.NodeId && node.IsSchedulable && PlacementFit.Allows(node, spec))
+        .MinBy(node => node.Description.Hostname != Hostname);
 
     public override string ToString() => pin.Paths.Length == 1
         ? $"path {Source} is on node {Hostname}"

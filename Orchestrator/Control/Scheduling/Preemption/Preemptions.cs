@@ -7,15 +7,14 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 /// <param name="Victims">already marked as evicted</param>
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
-/// <summary>Priority preemption for one scheduling run, as in kube-scheduler. The resources of stopping tasks count as
-/// free, so that no task is evicted needlessly. A claim reserves freed capacity for one pending task until the run
-/// ends. A candidate is a node, and an occupant is a task that holds resources on it.</summary>
+/// <summary>Priority preemption for one scheduler pass, as in kube-scheduler. The resources of stopping tasks count as
+/// free, so that no task is evicted needlessly. <see cref="Claim"/> reserves the freed capacity for one pending task
+/// until the pass ends. A <see cref="Candidate"/> is a node, and an <see cref="Occupant"/> is a task on it.</summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
-    /// <summary>Limits the claims per run; the next run continues.</summary>
+    /// <summary>Limits the reservations in one pass. The next pass handles the remaining tasks.</summary>
     private const int MaxClaims = 64;
 
-    private readonly NodeOccupants _occupants = new(state);
     private readonly List<Preempted> _preempted = [];
     private readonly HashSet<(Candidate Candidate, ServiceId Service)> _protected = [];
     private readonly Dictionary<ServiceId, List<Candidate>> _claimedNodes = [];
@@ -26,12 +25,12 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     public IReadOnlyList<Preempted> Planned => _preempted;
 
-    public NodeOccupants Occupants => _occupants;
+    public NodeOccupants Occupants { get; } = new(state);
 
     /// <summary>When the wait for a stopping task first times out. No event signals this timeout.</summary>
     public DateTimeOffset? Deadline { get; private set; }
 
-    /// <summary>Finds capacity for a group's unplaceable tasks, and reserves it against later groups.</summary>
+    /// <summary>Finds capacity for identical tasks that fit on no node, and reserves it against later tasks.</summary>
     /// <param name="pendingReason">why the first task does not fit</param>
     /// <returns>the pending reason for each task</returns>
     public IEnumerable<string> Preempt(Preemptor preemptor, ServiceTask[] tasks, string pendingReason)
@@ -47,7 +46,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             Apply(preemptor, best, task,
                 $"preempted by {preemptor.Group.Request.Spec.Name}.{task.Slot} (priority {preemptor.Priority.Level})");
             _claimCount++;
-            // The claim changes this node's plan, and may rule out other nodes for the group's next task.
+            // The reservation changes this node's plan, and may rule out other nodes for the next task.
             plans.RemoveAll(plan => plan == best || !preemptor.Group.MeetsAffinities(plan.Candidate)
                 || !preemptor.Group.MeetsDependencies(plan.Candidate));
             if (PlanFor(preemptor, best.Candidate) is { } next)
@@ -88,7 +87,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
-        _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.Preemptor == task.Id);
+        Occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless the group's next task fits once the node's stopping tasks have ended</returns>
     public EvictionPlan? PlanWithoutVictims(GroupNodes group, Candidate candidate)
@@ -97,15 +96,15 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
     }
 
-    /// <summary>The node's usage without its stopping tasks. With fair-share queues, the preemptor is entitled to the
-    /// capacity that it claims. So capacity that another namespace frees for restarts and updates stays used.</summary>
+    /// <summary>The node's usage without its stopping tasks. With fair-share queues, a stopping task of another
+    /// namespace still counts unless it was preempted: its capacity belongs to its restart or update.</summary>
     public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         UsageWithoutStopping(candidate, leaving => !preemptor.AreQueuesEnabled
             || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
             || leaving.Holder.Eviction?.Preemptor is not null);
 
     private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) =>
-        _occupants.Of(candidate.Node).Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
+        Occupants.Of(candidate.Node).Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
             .Aggregate(candidate.Usage, (usage, occupant) => occupant.SubtractFrom(usage));
 
     /// <summary>Chooses victims on one node, preferably within the disruption budgets; null if none suffice.</summary>
@@ -114,7 +113,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (PlanWithoutVictims(preemptor.Group, candidate) is { } free)
             return free;
         Occupant[] preemptible =
-            [.. _occupants.Of(candidate.Node).Where(occupant => MayPreempt(preemptor, occupant, candidate))];
+            [.. Occupants.Of(candidate.Node).Where(occupant => MayPreempt(preemptor, occupant, candidate))];
         if (preemptible.Length == 0)
             return null;
         var usageBefore = UsageBeforeVictims(preemptor, candidate);
@@ -154,8 +153,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return fits;
     }
 
-    /// <summary>Marks the plan's victims, and keeps the capacity for the task during this run.</summary>
-    /// <param name="reason">the eviction reason that is stored on the victims</param>
+    /// <summary>Marks the plan's victims as evicted, and reserves their capacity for the task in this pass.</summary>
     public void Apply(Preemptor preemptor, EvictionPlan plan, ServiceTask task, string reason)
     {
         var node = plan.Candidate.Node;
@@ -166,7 +164,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
                 return;
             _preempted.Add(
                 new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
-            _occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
+            Occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
         Claim(preemptor, plan.Candidate, plan.Remaining);
@@ -176,7 +174,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private void UpdateDeadline(Node node)
     {
-        foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.StopsSoon(state, now)))
+        foreach (var leaving in Occupants.Of(node).Where(occupant => occupant.StopsSoon(state, now)))
         {
             var deadline = now - leaving.Overdue(state, now);
             if (Deadline is null || deadline < Deadline)
@@ -184,16 +182,15 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         }
     }
 
-    /// <inheritdoc cref="GroupNodes.Claim"/>
-    public void Claim(Preemptor preemptor, Candidate candidate, NodeUsage left)
+    public void Claim(Preemptor preemptor, Candidate candidate, NodeUsage usageAfterStops)
     {
-        preemptor.Group.Claim(candidate, left);
+        preemptor.Group.Claim(candidate, usageAfterStops);
         table.Journal.Add(candidate.Index);
         if (preemptor.AreQueuesEnabled && !_claimedNodes.TryAdd(preemptor.Group.Request.Service, [candidate]))
             _claimedNodes[preemptor.Group.Request.Service].Add(candidate);
     }
 
-    /// <summary>Fair-share queues schedule a group in batches. Each batch must respect the earlier claims.</summary>
+    /// <summary>Repeats the service's earlier reservations, because fair-share queues schedule it in batches.</summary>
     public void AddClaimsTo(GroupNodes group)
     {
         if (_claimedNodes.TryGetValue(group.Request.Service, out var nodes))

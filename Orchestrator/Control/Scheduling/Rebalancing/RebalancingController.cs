@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// <remarks>For services with the usage strategy, it also moves tasks off nodes that stay overloaded.</remarks>
 public sealed class RebalancingController : IController
 {
-    private const string All = "all";
+    private const string ClusterKey = "all";
 
     private const int MaxConcurrentMovesInCluster = 5;
 
@@ -29,23 +29,23 @@ public sealed class RebalancingController : IController
     private Dictionary<NodeId, DateTimeOffset> _overloadedSince = [];
 
     /// <summary>Whether any service had opted in at the last decision. If not, task changes are ignored.</summary>
-    private bool _hasOptedIn = true;
+    private bool _hasOptedInService = true;
 
     public string Name => "rebalancing";
 
     public TableSet Watches { get; } = new(Table.Clusters, Table.Nodes, Table.Services, Table.Tasks);
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before) =>
-        change.Keys is not { } keys || keys.Any(key => IsRelevant(key, change.Snapshot, before)) ? [All] : [];
+        change.Keys is not { } keys || keys.Any(key => IsRelevant(key, change.Snapshot, before)) ? [ClusterKey] : [];
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         var (state, now) = (context.State, context.Now);
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
         var overloadedSince = _overloadedSince;
-        _overloadedSince = []; // a decision without a dry run restarts every node's overload time
-        _hasOptedIn = services.Length > 0;
-        if (!_hasOptedIn)
+        _overloadedSince = []; // TrackOverload refills it. An early return therefore resets all overload timers.
+        _hasOptedInService = services.Length > 0;
+        if (!_hasOptedInService)
             return new([], null);
         if (LastNodeChange(state, now) is { } last && last + StableTime > now)
             return new([], last + StableTime);
@@ -102,7 +102,7 @@ public sealed class RebalancingController : IController
             && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
         Table.Nodes => HasChanged(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
-        Table.Tasks => _hasOptedIn && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
+        Table.Tasks => _hasOptedInService && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
         _ => false,
     };
 

@@ -12,8 +12,8 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Audit;
 
 /// <summary>
-/// The outermost middleware of a listener. It records changes, upgraded connections (exec), reads of keys and files,
-/// and denials, just before the response starts. A streamed response can still fail, so it is recorded when it ends.
+/// Middleware that writes the audit log; it runs first. It records changes, upgraded connections (exec), reads of keys
+/// and files, and denials, just before the response starts. A stream can still fail, so it is recorded when it ends.
 /// </summary>
 /// <param name="hasSecretPaths">URLs contain the credential, as for deploy webhooks; a wrong one gets a 404</param>
 internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool hasSecretPaths = false)
@@ -25,7 +25,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     private const int SocketLevel = 1; // SOL_SOCKET
     private const int PeerCredentials = 17; // SO_PEERCRED
 
-    /// <summary>A power of two. Callers share buckets, which bounds the memory.</summary>
+    /// <summary>The number of rate limiters; a power of two. Callers share them, which bounds the memory.</summary>
     private const int Buckets = 1024;
 
     /// <summary>Rate-limits each caller's failure entries, so that they cannot evict other entries.</summary>

@@ -48,7 +48,8 @@ internal static class ContainerLocator
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(notFound);
     }
 
-    /// <summary>Caches whether the node has an untracked container of this name, for when it is unreachable.</summary>
+    /// <summary>Remembers whether the node has a container of this name that is not in the cluster state. The answer is
+    /// needed if the node becomes unreachable.</summary>
     public static void RecordName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
@@ -94,10 +95,9 @@ internal static class ContainerLocator
         return container;
     }
 
-    /// <summary>
-    /// An outage must not make an ambiguous name look unique. A container that is not in the state was created directly
-    /// on an engine, so any node may have one of that name. A write thus requires knowing that no down node has one.
-    /// </summary>
+    /// <summary>Keeps an outage from making an ambiguous name look unique. A container that is not in the state was
+    /// created directly on an engine, so any node may have one of that name. A write therefore fails unless each down
+    /// node is known to have none.</summary>
     private static void RequireUnambiguousName(EngineView view, EngineResults<JsonNode> results, string name)
     {
         var needsEvidence = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;

@@ -19,8 +19,8 @@ internal sealed class ContainerPlanner(
     ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
     IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
 {
-    /// <summary>Labels that identify the predecessor: the old container, which Compose stops only after it has created
-    /// the replacement.</summary>
+    /// <summary>Labels that identify the container that is being replaced, the predecessor. Compose stops that
+    /// container only after it has created the replacement.</summary>
     private static readonly string[] ComposeIdentity =
         ["com.docker.compose.project", "com.docker.compose.service", "com.docker.compose.container-number"];
 
@@ -54,7 +54,7 @@ internal sealed class ContainerPlanner(
         };
     }
 
-    /// <summary>Stores the container, and writes a shared sequence row so that concurrent plans conflict.</summary>
+    /// <summary>Stores the container, and also writes one shared record, so that concurrent plans conflict.</summary>
     public static Change[] Reserve(StateSnapshot state, StandaloneContainer planned) =>
     [
         Change.Create(planned),
@@ -100,17 +100,17 @@ internal sealed class ContainerPlanner(
             return "the node runs tasks as plain processes";
         if (!surveys.ContainsKey(node.Id))
             return unreachable.GetValueOrDefault(node.Id, "the node is not available");
-        return requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Rejection;
+        return requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.RejectionOfOtherNodes;
     }
 
     private void RequireFreeName(StateSnapshot state)
     {
         if (request.Name.Length == 0)
             return;
-        var holder = state.Named(StoredKinds.Standalones, request.Name)?.ContainerId
+        var existingId = state.Named(StoredKinds.Standalones, request.Name)?.ContainerId
             ?? surveys.Values.Select(survey => survey.Named(request.Name)?.Text("Id")).FirstOrDefault(id => id != null);
-        if (holder is not null)
-            throw ContainerRequest.NameConflict(request.Name, holder);
+        if (existingId is not null)
+            throw ContainerRequest.NameConflict(request.Name, existingId);
     }
 
     private StandaloneContainer? PredecessorOf(StateSnapshot state)
@@ -128,8 +128,9 @@ internal sealed class ContainerPlanner(
     private Requirement SameNodeAsContainer(string text)
     {
         var name = text[(text.LastIndexOf('/') + 1)..];
-        var nodes = NodesWhere(survey => survey.Named(name) is not null) is { Count: > 0 } named ? named
-            : NodesWhere(survey => name.Length > 0 && survey.HasIdPrefix(name));
+        var nodes = NodesWhere(survey => survey.Named(name) is not null);
+        if (nodes.Count == 0)
+            nodes = NodesWhere(survey => name.Length > 0 && survey.HasIdPrefix(name));
         return nodes.Count > 0
             ? new Requirement(nodes, $"container {text} is on another node")
             : throw ApiException.Bad($"No such container: {text}{UnreachableNote}");
@@ -161,7 +162,7 @@ internal sealed class ContainerPlanner(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
     {
         var nodes = NodesWithVolume(state, name);
-        // A copy is a volume's data on one node. Ignore copies that a restore, move or reset has replaced.
+        // Ignore a node's copy of the volume if a restore, move or reset has replaced it.
         var current = CurrentCopies.Of(state, name);
         if (current.Length > 0)
         {
@@ -172,7 +173,7 @@ internal sealed class ContainerPlanner(
         if (predecessor is not null && nodes.Contains(predecessor.NodeId)
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             return OnVolumeNodes(state, name, [predecessor.NodeId], others);
-        // Otherwise, use the copy that binds the volume to one node, like a local PersistentVolume.
+        // Otherwise, if the volume is bound to one node like a local PersistentVolume, use that node.
         if (current is [{ IsBound: true } bound] && MustUse(bound.NodeId))
             return OnBoundCopy(state, name, bound);
         return OnVolumeNodes(state, name, nodes, others);
@@ -192,21 +193,21 @@ internal sealed class ContainerPlanner(
     private Requirement? OnVolumeNodes(
         StateSnapshot state, string name, HashSet<NodeId> nodes, List<Requirement> others)
     {
-        Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
-        if (holders.Length == 0)
+        Node[] nodesWithData = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
+        if (nodesWithData.Length == 0)
         {
             RequireVolumeReports(state, name, others);
             return null;
         }
-        Node[] eligible = [.. holders.Where(node => IsEligible(node, others))];
+        Node[] eligible = [.. nodesWithData.Where(node => IsEligible(node, others))];
         if (eligible.Length > 1 && eligible.Any(node => node.Description.Volumes?.Find(name)?.IsLocal != false))
             throw ApiException.Conflict(
                 $"volume {name} exists on {string.Join(" and ", eligible.Select(Hostname))}, with separate data: "
                 + $"choose one with -e constraint:node=={Hostname(eligible[0])}");
-        return new Requirement(nodes, $"volume {name} is on {string.Join(" and ", holders.Select(Hostname))}");
+        return new Requirement(nodes, $"volume {name} is on {string.Join(" and ", nodesWithData.Select(Hostname))}");
     }
 
-    /// <summary>From the engines' responses, the stored containers, and the last reports of other nodes.</summary>
+    /// <summary>Combines the engines' responses, the stored containers, and the last reports of other nodes.</summary>
     private HashSet<NodeId> NodesWithVolume(StateSnapshot state, string name)
     {
         var nodes = NodesWhere(survey => survey.Volumes.Contains(name));
@@ -240,6 +241,5 @@ internal sealed class ContainerPlanner(
     private HashSet<NodeId> NodesWhere(Func<NodeSurvey, bool> has) =>
         [.. surveys.Where(survey => has(survey.Value)).Select(survey => survey.Key)];
 
-    /// <param name="Rejection">the reason for rejecting any other node</param>
-    private sealed record Requirement(HashSet<NodeId> Nodes, string Rejection);
+    private sealed record Requirement(HashSet<NodeId> Nodes, string RejectionOfOtherNodes);
 }

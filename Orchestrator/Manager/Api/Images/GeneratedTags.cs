@@ -9,8 +9,8 @@ namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>
 /// Resolves <c>STACK_SERVICE:latest</c>, the tag generated for an image that a stack builds and pushes directly to the
-/// nodes. Version 0.3 pushes the image under this tag, which all namespaces share. Later versions push it under a
-/// private name that includes the namespace. Scripts still use the shared tag, so it can refer to either image. Pure.
+/// nodes. Clients of version 0.3 push under this shared tag, which is the same in all namespaces. Later clients push
+/// under a private name that includes the namespace. Scripts still use the shared tag for either image. Pure.
 /// </summary>
 internal static class GeneratedTags
 {
@@ -97,14 +97,12 @@ internal static class GeneratedTags
     private static bool IsGeneratedTagOf(ServiceSpec spec, string tag) => spec.Labels.ContainsKey(StackLabels.Namespace)
         && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
 
-    private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest)
-    {
-        return !HasDeployed(state) && HasDeployed(state.Unscoped);
+    private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest) =>
+        !WasDeployedIn(state, tag, digest) && WasDeployedIn(state.Unscoped, tag, digest);
 
-        bool HasDeployed(StateSnapshot view) =>
-            view.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)
-                && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
-    }
+    private static bool WasDeployedIn(StateSnapshot state, string tag, string digest) =>
+        state.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)
+            && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
 
     /// <summary>A service that shares the network or volumes of another service counts as having its access.</summary>
     private static bool HasHostOrApiAccess(StateSnapshot state, ServiceSpec spec) =>

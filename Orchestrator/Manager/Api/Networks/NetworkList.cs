@@ -7,6 +7,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;
 
+/// <summary>Lists and filters networks for <c>docker network ls</c>.</summary>
 internal static class NetworkList
 {
     /// <param name="state">null unless this node is a manager</param>

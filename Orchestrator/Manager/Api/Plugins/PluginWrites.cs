@@ -54,7 +54,7 @@ internal static class PluginWrites
         return settings;
     }
 
-    /// <summary>Changing only the failure policy bypasses a broken admission plugin, so no node may block it.</summary>
+    /// <summary>Such a request is how a user bypasses a broken admission plugin, so no node may block it.</summary>
     public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
         { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
 

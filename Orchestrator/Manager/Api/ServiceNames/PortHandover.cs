@@ -20,21 +20,21 @@ internal static class PortHandover
         if (WorkloadOf(state, stored.Spec) is not { } source || WorkloadOf(state, next) is not { } target
             || stored.Spec.Services[0] == next.Services[0])
             return [];
-        var (kept, gained) = (source.IngressPorts, ImmutableArray<PortConfig>.Empty);
+        var (keptPorts, movedPorts) = (source.IngressPorts, ImmutableArray<PortConfig>.Empty);
         // A port that targets a single pod is named after that pod's slot. Any other is named after its Service.
         var portName = SlotTargets.PortNameOf(next.Services[0]) ?? next.Name;
         foreach (var port in next.Ports)
         {
-            var moved = PortsToMove(state, stored, next, source with { IngressPorts = kept }, port);
-            kept = kept.RemoveRange(moved);
-            gained = gained.AddRange(
-                moved.Select(config => config with { Name = portName, Target = (uint)port.TargetPort }));
+            var toMove = PortsToMove(state, stored, next, source with { IngressPorts = keptPorts }, port);
+            keptPorts = keptPorts.RemoveRange(toMove);
+            movedPorts = movedPorts.AddRange(
+                toMove.Select(config => config with { Name = portName, Target = (uint)port.TargetPort }));
         }
-        if (gained.IsEmpty)
+        if (movedPorts.IsEmpty)
             return [];
-        if (source.Id == target.Id) // from one pod to another
-            return [WithPorts(target, kept.AddRange(gained), now)];
-        return [WithPorts(source, kept, now), WithPorts(target, target.IngressPorts.AddRange(gained), now)];
+        if (source.Id == target.Id) // the Service selects another pod of the same workload
+            return [WithPorts(target, keptPorts.AddRange(movedPorts), now)];
+        return [WithPorts(source, keptPorts, now), WithPorts(target, target.IngressPorts.AddRange(movedPorts), now)];
     }
 
     private static Change WithPorts(Service workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>

@@ -5,6 +5,7 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
+/// <summary>Resolves the name that a user passes to a command such as <c>exec</c> to a task.</summary>
 internal static class TaskTargets
 {
     private const string OrdinalSuffix = "-{{.Task.Ordinal}}";
@@ -74,15 +75,16 @@ internal static class TaskTargets
         // Service names and host names may contain dots, so each dot may be the separator.
         for (var dot = text.LastIndexOf('.'); dot > 0; dot = text.LastIndexOf('.', dot - 1))
         {
+            if (state.ServiceNamed(text[..dot]) is not { } service)
+                continue;
             var suffix = text[(dot + 1)..];
-            if (state.ServiceNamed(text[..dot]) is { } service
-                && state.TasksOf(service.Id).Values.Where(task => HasSlotOrNode(state, task, suffix)).ToList()
-                    is [_, ..] tasks)
+            var tasks = state.TasksOf(service.Id).Values.Where(task => HasSlotOrNode(state, task, suffix)).ToList();
+            if (tasks.Count > 0)
                 return tasks;
         }
         if (WithOrdinal(state, text) is { } replicas)
             return replicas;
-        return state.Tasks.Any(row => row.Key.StartsWith(text, StringComparison.Ordinal))
+        return state.Tasks.Any(task => task.Key.StartsWith(text, StringComparison.Ordinal))
             ? [Lookups.Task(state, text)]
             : throw ApiException.Missing($"service or task {text} not found");
     }

@@ -91,17 +91,17 @@ internal sealed class TaskMapper(StateSnapshot state)
 
     private string? ProblemExceptCrashLoop(ServiceTask task)
     {
-        if (PodIdentity.ReasonToWait(state, task) is { } lost) // an earlier pod of its StatefulSet ordinal may run
-            return lost;
+        if (PodIdentity.ReasonToWait(state, task) is { } reason) // an old pod with the same ordinal may still run
+            return reason;
         if (task.Status.Error.Length > 0)
             return task.Status.Error;
         var suspended = Suspensions.HasResumed(task) ? null : task.Suspension?.Reason; // for a volume operation
-        return StartOrder(task) ?? task.Eviction?.Reason ?? suspended
-            ?? RotatedSecretsOrConfigs(task) ?? NodeDown(task) ?? WaitForOtherWriter(task);
+        return StartOrderReason(task) ?? task.Eviction?.Reason ?? suspended
+            ?? RotatedSecretsOrConfigs(task) ?? NodeDownReason(task) ?? WaitForOtherWriter(task);
     }
 
     /// <summary>Why the task waits for a dependency (Compose's depends_on) or for a replica before it.</summary>
-    private string? StartOrder(ServiceTask task) =>
+    private string? StartOrderReason(ServiceTask task) =>
         task is { Desired: TaskState.Ready, Eviction: null } && !task.Status.State.IsTerminal()
         && state.Service(task.ServiceId) is { } service
             ? StartGate.ReasonToWait(state, service) ?? OrderedStart.ReasonToWait(state, service, task)
@@ -127,13 +127,14 @@ internal sealed class TaskMapper(StateSnapshot state)
         return string.Join("; ", UnsavedData.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
     }
 
-    private string? NodeDown(ServiceTask task) =>
+    private string? NodeDownReason(ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, NodeId: { } id } && task.Status.State.HoldsResources()
         && state.Node(id) is { IsDown: true } node
             ? $"node {node.Description.Hostname} is down: this is the task's last known state"
             : null;
 
-    /// <summary>Why the task waits for a writer of its mount. Not within a slot: the task list shows that.</summary>
+    /// <summary>Why the task waits for another task that writes to the same mount. Null if the other task is in the
+    /// same slot, because the task list already shows that.</summary>
     private string? WaitForOtherWriter(ServiceTask task)
     {
         if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }

@@ -65,7 +65,7 @@ internal sealed class RouteChanges
 
     public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
 
-    /// <summary>Whether other nodes can route to its tasks and containers. Number 0 means not yet assigned.</summary>
+    /// <summary>Whether other nodes can route to this node. A node's overlay number is 0 until assigned.</summary>
     public static bool IsReachable(Node? node) => node is { Number: not 0, IsDown: false };
 
     /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
@@ -94,7 +94,7 @@ internal sealed class RouteChanges
 
     private void AddAffected(ServiceTask? before, ServiceTask? after)
     {
-        if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameState(before, after))
+        if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameRouting(before, after))
             return;
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })
             _services.Add((after ?? before)!.ServiceId.Value);
@@ -115,8 +115,7 @@ internal sealed class RouteChanges
         && before.Status.Detected == after.Status.Detected
         && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan());
 
-    /// <summary>Compares the parts of a task's state on which its route depends.</summary>
-    private static bool HasSameState(ServiceTask before, ServiceTask after) =>
+    private static bool HasSameRouting(ServiceTask before, ServiceTask after) =>
         before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
         && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
         && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)

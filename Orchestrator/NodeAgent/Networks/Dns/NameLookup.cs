@@ -38,8 +38,8 @@ internal static class NameLookup
         return ReverseLookupServiceName(origin, text) ?? ReverseLookupTask(origin, text);
     }
 
-    /// <summary>Finds the service name with this virtual IP, or the host record of a task that has this address and
-    /// uses the service name as its subdomain.</summary>
+    /// <summary>Finds the Kubernetes Service with this virtual IP, or the host record of a task that has this address
+    /// and uses the Service as its subdomain.</summary>
     private static string? ReverseLookupServiceName(DnsOrigin origin, string address)
     {
         string? headless = null; // a host record of a headless service, used only if there is no other match
@@ -160,7 +160,8 @@ internal static class NameLookup
         return chosen.Hosts.TryGetValue(prefix, out var host) ? new FoundName(host.Addresses) : null;
     }
 
-    /// <summary>Prefers the client's stack, but only in its namespace: another may reuse the stack name.</summary>
+    /// <summary>If several stacks define the Service, prefers the client's own stack. This applies only within the
+    /// client's namespace, because another namespace may reuse the stack's name.</summary>
     private static DnsServiceName? ChooseServiceName(DnsOrigin origin, NamedNetwork network, string key)
     {
         if (network.ServiceNames?.GetValueOrDefault(key) is not { } candidates)
@@ -192,6 +193,6 @@ internal sealed record FoundName(NamedAddresses Addresses)
     /// <summary>The target of its CNAME record; empty if it has none.</summary>
     public string Alias { get; init; } = "";
 
-    /// <summary>Its SRV records; null unless it belongs to a service name.</summary>
+    /// <summary>Its SRV records; null unless the name belongs to a Kubernetes Service.</summary>
     public IEnumerable<DnsEndPoint>? Endpoints { get; init; }
 }

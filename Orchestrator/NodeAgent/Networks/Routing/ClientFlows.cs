@@ -8,13 +8,12 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// to the same task, and a client that only waits for a response would never notice that the task's host has failed.
 /// </summary>
 /// <param name="netns">the path of the router's network namespace</param>
-/// <param name="resetDelay">see <see cref="NodeNetworkSettings.ResetDelay"/></param>
 internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSpan resetDelay, TimeProvider time)
 {
     /// <summary>A SYN unanswered for this long was lost. Deleting its entry earlier could break a handshake.</summary>
     private static readonly TimeSpan HandshakeTime = TimeSpan.FromMilliseconds(200);
 
-    private const string Unanswered = "SYN_SENT";
+    private const string SynSent = "SYN_SENT";
 
     private readonly Conntrack _conntrack = new(programs, netns);
     private readonly long _createdAt = time.GetTimestamp();
@@ -40,24 +39,24 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
         var flows = Array.FindAll(await _conntrack.ListAsync(family, ct), flow => !IsToExternalServer(flow));
-        var kept = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
+        var keptServers = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
             .Select(flow => flow.Server).ToHashSet();
         var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark // set by RefuseOthersAsync
-            || (!kept.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
+            || (!keptServers.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
         var resets = _resets[family];
-        var toChallenge = DueChallenges(resets, flows, dead, kept);
+        var toChallenge = DueChallenges(resets, flows, dead, keptServers);
 
         // Deleting a conntrack entry moves its client to another task. That is safe only for UDP and unanswered SYNs.
-        var movable = flows.Where(flow => leaving.Contains(flow.Server) || kept.Contains(flow.Server)).ToArray();
+        var movable = flows.Where(flow => leaving.Contains(flow.Server) || keptServers.Contains(flow.Server)).ToArray();
         await _conntrack.DeleteAsync(
             family, [.. dead.Where(flow => !resets.Contains(flow)), .. movable.Where(flow => flow.IsUdp)], ct);
         ChallengeSegments.Send(netns, toChallenge);
-        await DeleteLostHandshakesAsync(Array.FindAll(movable, flow => flow.State == Unanswered), ct);
-        return kept;
+        await DeleteLostHandshakesAsync(Array.FindAll(movable, flow => flow.State == SynSent), ct);
+        return keptServers;
     }
 
-    /// <summary>Selects the idle clients to provoke into a challenge ACK (RFC 5961), which gets a reset if the
-    /// connection is dead. Redirected connections are included, because the task's host may have rebooted.</summary>
+    /// <summary>Selects the idle clients to provoke into sending a challenge ACK (RFC 5961). A dead connection answers
+    /// that ACK with a reset. Redirected connections are included, as the task's host may have rebooted.</summary>
     private List<Flow> DueChallenges(ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> kept)
     {
         var waiting = _conntrack.AwaitingServer(
@@ -73,8 +72,8 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         _conntrack.DeleteUnanswered(unanswered);
     }
 
-    /// <summary>Marks each connection that reaches a virtual IP's wrong server, for an immediate reset.</summary>
-    /// <param name="servers">by virtual IP: its only valid server, the primary task</param>
+    /// <summary>Marks connections to a database's former primary, so that they are reset immediately.</summary>
+    /// <param name="servers">the address of the current primary task, by the virtual IP that leads to it</param>
     /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
     internal async Task RefuseOthersAsync(
         string family, IReadOnlyDictionary<IPAddress, IPAddress> servers, CancellationToken ct)
@@ -99,13 +98,13 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
         await _conntrack.DeleteAsync(family, [.. changed], ct);
     }
 
-    /// <summary>A server outside the cluster may have a task's address, if its client is not on that task's network.
-    /// A task's connection to a published port has the outbound mark too, but DNAT changes its destination.</summary>
+    /// <summary>Detects an external server that happens to have the same address as a task on another network. The mark
+    /// is not enough: a task's connection to a published port has it too, but DNAT changes its destination.</summary>
     private static bool IsToExternalServer(Flow flow) =>
         flow.Mark == RouterRules.OutboundMark && flow.Server.Equals(flow.Destination);
 
     /// <summary>An unanswered connection counts too: its handshake may complete at any moment.</summary>
     private static bool IsOpenThroughPublishedPort(Flow flow) =>
-        flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK"
+        flow.State is SynSent or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK"
         && OverlayAddresses.IsDnatTarget(flow.Destination);
 }

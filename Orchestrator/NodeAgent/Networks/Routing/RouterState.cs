@@ -9,8 +9,8 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
 /// The desired nftables rules and routes of the router: the node's network namespace that connects its tasks to the
-/// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. All are kept as text, for diffing.
-/// <see cref="RouterRules"/> has the fixed chains that look up these elements, and explains the marks.
+/// VXLAN overlay and, like kube-proxy, balances virtual IPs and published ports. Rules and routes are kept as text, so
+/// that states can be diffed. <see cref="RouterRules"/> has the fixed chains, and explains the packet marks.
 /// </summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
 /// <param name="Elements">the elements of <see cref="RouterRules.Sets"/></param>
@@ -24,7 +24,6 @@ internal sealed record RouterState(
 {
     /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="published">host ports that are forwarded to this node's tasks</param>
-    /// <param name="hasIpv6">the kernel supports IPv6 routes</param>
     /// <param name="mesh">null if no connection goes through the service mesh</param>
     internal static RouterState Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
@@ -69,7 +68,7 @@ internal sealed record RouterState(
     internal string RemoveRoutes(IEnumerable<IPAddress> addresses) => string.Concat(
         addresses.Select(address => Routes.Remove($"route {address}", out var route) ? route.Delete + "\n" : ""));
 
-    /// <summary>Order matters: SYN drops are appended to service chains, and the gateway skips taken ports.</summary>
+    /// <summary>Order matters: AddSynDrops appends to the services' chains, and AddGateway skips used ports.</summary>
     private void AddLoadBalancing(
         NetworkView view, ILookup<ServiceId, RoutedTask> ready, Dictionary<NetworkId, RoutedNetwork> local,
         MeshRedirect mesh)
@@ -79,7 +78,7 @@ internal sealed record RouterState(
         foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             AddVip(route.Address, route.Target is null ? "" : Dnat("", IpKeyword(route.Address), $"{route.Target}"));
         AddSynDrops(view);
-        if (!view.Names.IsEmpty) // a service name is a separate object with a virtual IP, like a Kubernetes Service
+        if (!view.Names.IsEmpty) // Kubernetes Services, which have their own virtual IPs
             AddServiceNames(view, local, mesh);
         foreach (var port in ProxyRules.GatewayPorts(view))
             AddGateway(port, view);
@@ -171,10 +170,8 @@ internal sealed record RouterState(
         }
     }
 
-    /// <summary>
-    /// Drops SYNs while a planned replacement starts, so that clients retransmit them and reach the new task. The
-    /// service's own tasks are exempt and are refused: a starting task that looks for its peers would wait for itself.
-    /// </summary>
+    /// <summary>Drops SYNs while a planned replacement starts, so that clients retransmit them and reach the new task.
+    /// The service's own tasks are refused instead: a task that looks for its peers would wait for itself.</summary>
     private void AddSynDrops(NetworkView view)
     {
         ILookup<ServiceId, RoutedTask>? tasks = null;
@@ -243,7 +240,7 @@ internal sealed record RouterState(
     /// <summary>Other nodes may still send clients to a removed or unready task: redirect to a ready one.</summary>
     private void AddStaleAddressRedirects(NetworkView view, ILookup<ServiceId, RoutedTask> ready)
     {
-        foreach (var stale in StaleIngressIps(view).ToLookup(entry => entry.Value, entry => entry.Key))
+        foreach (var stale in StaleIngressIps(view).ToLookup(pair => pair.Value, pair => pair.Key))
             if (view.Services.GetValueOrDefault(stale.Key.Value) is { } owner && CanRedirect(owner))
                 AddRedirects(stale, ready[stale.Key].Where(task => task.Node == view.Self), view.Self);
     }

@@ -6,8 +6,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Maps a task to a create request. Pure. Empty and 0 select the image's or the engine's default.</summary>
 internal static class ContainerMapper
 {
-    /// <summary>From this API version on, a container can be created with several networks.</summary>
-    private static readonly Version ManyNetworksApi = new(1, 44);
+    private static readonly Version MinApiForSeveralNetworks = new(1, 44);
 
     private const string ResolverPath = "/etc/resolv.conf";
     private const string ReversePathFilter = "net.ipv4.conf.all.rp_filter";
@@ -53,7 +52,7 @@ internal static class ContainerMapper
         if (others.Count == 0)
             return others;
         first.GwPriority = 1;
-        if (api < ManyNetworksApi)
+        if (api < MinApiForSeveralNetworks)
         {
             body.Labels![LabelNames.PendingNetworks] = NetworkJoins.Write(others);
             return others;
@@ -82,9 +81,8 @@ internal static class ContainerMapper
         {
             if (dependency.Network)
                 host.NetworkMode = $"container:{container}";
-            if (dependency.Volumes && (dependency.Network || !mounts.Any(IsResolver)))
-                host.VolumesFrom =
-                    [.. host.VolumesFrom ?? [], $"{container}:{(dependency.ReadOnly ? "ro" : "rw")}"];
+            if (dependency.Volumes && (dependency.Network || !mounts.Any(IsResolvConf)))
+                host.VolumesFrom = [.. host.VolumesFrom ?? [], $"{container}:{(dependency.ReadOnly ? "ro" : "rw")}"];
             else if (dependency.Volumes)
                 host.Binds = [.. host.Binds ?? [], .. Volumes(mounts, dependency.ReadOnly)];
         }
@@ -93,12 +91,12 @@ internal static class ContainerMapper
     /// <summary>Binds each mount except resolv.conf, whose name servers only the source container can reach.</summary>
     private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
         from mount in mounts
-        where !IsResolver(mount) && mount.Destination != ServiceAccountFolder.MountPoint
+        where !IsResolvConf(mount) && mount.Destination != ServiceAccountFolder.MountPoint
             && mount.Type is "bind" or "volume"
         let source = mount.Type == "volume" ? mount.Name : mount.Source
         select $"{source}:{mount.Destination}:{(readOnly || !mount.RW ? "ro" : "rw")}";
 
-    private static bool IsResolver(Engine.MountPoint mount) => mount.Destination == ResolverPath;
+    private static bool IsResolvConf(Engine.MountPoint mount) => mount.Destination == ResolverPath;
 
     /// <summary>Whether the task uses another container's networks, ports and name servers.</summary>
     public static bool SharesNetwork(RuntimeTask task) => task.Shared.Any(source => source.Dependency.Network);

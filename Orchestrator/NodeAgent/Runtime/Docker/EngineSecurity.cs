@@ -3,6 +3,7 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
+/// <summary>Applies a task's privileges and security profiles to its Docker container.</summary>
 internal static class EngineSecurity
 {
     public static Engine.CreateContainerParameters AddTo(Engine.CreateContainerParameters body, RuntimeTask task)
@@ -33,13 +34,13 @@ internal static class EngineSecurity
             ];
         }
 
-        // A container inherits the labels of its image, and this one would attach it to any network of the engine.
+        // Override the label: an image could set it, and so attach the container to any network of the engine.
         if (privileges.Restrictions != HostRestrictions.None)
             body.Labels![LabelNames.PendingNetworks] = "{}";
         return body;
     }
 
-    /// <summary>An engine mounts an existing volume with the options that it was created with.</summary>
+    /// <summary>Inspects existing volumes, because an engine mounts them with their original options.</summary>
     /// <exception cref="RuntimeException">Rejected: such a volume would give a restricted task host access</exception>
     public static async Task RequireSafeVolumesAsync(
         EngineClient client, RuntimeTask task, IReadOnlyList<SharedContainer> sources, CancellationToken ct)

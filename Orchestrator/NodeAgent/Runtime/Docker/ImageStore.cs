@@ -38,12 +38,12 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     public ImmutableArray<PushedImage> Pushed =>
     [
-        .. _records.Entries.Where(entry => entry.Pushed.Length > 0).OrderByDescending(entry => entry.ArrivedAt)
-            .Select(entry => new PushedImage(
-                entry.Pushed, entry.TaggedAt, entry.Size,
-                new Core.Model.Platform { Os = entry.Os, Architecture = entry.Architecture })
+        .. _records.Entries.Where(record => record.Pushed.Length > 0).OrderByDescending(record => record.ArrivedAt)
+            .Select(record => new PushedImage(
+                record.Pushed, record.TaggedAt, record.Size,
+                new Core.Model.Platform { Os = record.Os, Architecture = record.Architecture })
             {
-                Signature = entry.TaggedAt > 0 ? entry.Signature : "",
+                Signature = record.TaggedAt > 0 ? record.Signature : "",
             }),
     ];
 
@@ -97,20 +97,20 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         try
         {
             var stored = await _engine.FindAsync(name, ct) ?? throw Rejected("the engine did not store the image");
-            var added = EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature };
+            var added = RecordOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature };
             await RecordPushAsync(added, ct);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
             // Record it later, so that it can be pruned. The push has failed, so it does not take the user's tag.
             _pendingRecords[name] = stored => _records.Update(all =>
-                all.Any(entry => entry.Name == name) ? all : all.Add(EntryOf(stored)));
+                all.Any(record => record.Name == name) ? all : all.Add(RecordOf(stored)));
             throw;
         }
         _rejections.TryRemove(name, out _);
         return true;
 
-        ImageRecord EntryOf(ImageInspectResponse stored) =>
+        ImageRecord RecordOf(ImageInspectResponse stored) =>
             new(name, stored.ID, time.GetUtcNow(), $"{PushedReference.TagOf(pushed)}@{pushed.Digest}")
             {
                 Size = stored.Size, Os = header.Config.Platform.Os, Architecture = header.Config.Platform.Architecture,
@@ -122,7 +122,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         ImageStreamRequest request, Stream scratch, Action<long> reserve, CancellationToken ct)
     {
         var name = PushedReference.InEngine(request.Image);
-        var stored = await FindRecoverOrForgetAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
+        var stored = await FindOrRecoverAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
             ?? throw Rejected("the image was removed from the engine");
         reserve(stored.Size);
         var isPushed = request.PeerTag.Length == 0;
@@ -153,7 +153,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         if (await _engine.FindAsync(tag, ct) is { } tagged && OwnsTag(tag, tagged.ID))
             await _engine.RemoveAsync(tag, ct);
         _records.Update(all =>
-            all.Select(entry => entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry));
+            all.Select(record => record.Tag == tag ? record with { TaggedAt = 0, OwnsTag = false } : record));
     }
 
     public async Task<ImageReply> PruneAsync(
@@ -164,8 +164,8 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var used = await _engine.ListUsedAsync(ct);
         foreach (var unused in UnusedImages.Find(_records.Entries, listed, [.. needed, .. used]))
         {
-            if (unused.Entries.Any(entry => time.GetUtcNow() - entry.ArrivedAt < minAge)
-                || !shouldRemove(unused.Entries.Any(entry => entry.Pushed.Length > 0)))
+            if (unused.Entries.Any(record => time.GetUtcNow() - record.ArrivedAt < minAge)
+                || !shouldRemove(unused.Entries.Any(record => record.Pushed.Length > 0)))
                 continue;
             try
             {
@@ -184,13 +184,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     {
         await ReconcileAsync(_engine.ListAsync, ct);
         foreach (var archived in _records.Entries.Where(_archives.Has))
-            await FindRecoverOrForgetAsync(archived.Name, ct);
+            await FindOrRecoverAsync(archived.Name, ct);
     }
 
     public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct)
     {
         var names = images.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
-        return _archives.ReconcileAsync(_records.Entries.Where(entry => names.Contains(entry.Name)), hasSpace, ct);
+        return _archives.ReconcileAsync(_records.Entries.Where(record => names.Contains(record.Name)), hasSpace, ct);
     }
 
     public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
@@ -198,7 +198,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.InEngine)
             .ToHashSet(StringComparer.Ordinal);
         return _pins.ReconcileAsync(
-            () => _records.Entries.Where(entry => names.Contains(entry.Name)).Select(entry => entry.Id), ct);
+            () => _records.Entries.Where(record => names.Contains(record.Name)).Select(record => record.Id), ct);
     }
 
     internal void SetEngineInfo(SystemInfoResponse info)
@@ -216,15 +216,15 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
         await RecordPendingAsync(ct);
-        // Read the records first: later ones may be newer than the list. Skip archived images, which reload slowly.
+        // Read the records before the list, so that none is newer than it. Skip archived images: reloading is slow.
         var before = _records.Entries.RemoveAll(_archives.Has);
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
             .ToHashSet(StringComparer.Ordinal);
-        _records.Remove(before.Where(entry => !present.Contains(entry.Id)));
-        var untagged = before.Where(entry => entry.Pushed.Length > 0 && !present.Contains(entry.Name));
-        foreach (var name in untagged.Select(entry => entry.Name).Distinct())
-            await FindRecoverOrForgetAsync(name, ct);
+        _records.Remove(before.Where(record => !present.Contains(record.Id)));
+        var untagged = before.Where(record => record.Pushed.Length > 0 && !present.Contains(record.Name));
+        foreach (var name in untagged.Select(record => record.Name).Distinct())
+            await FindOrRecoverAsync(name, ct);
         return listed;
     }
 
@@ -232,7 +232,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     internal async Task RequirePushedAsync(string image, CancellationToken ct)
     {
         var name = PushedReference.InEngine(image);
-        if (await FindRecoverOrForgetAsync(name, ct) is not null)
+        if (await FindOrRecoverAsync(name, ct) is not null)
             return;
         if (_rejections.TryGetValue(name, out var last) && time.GetElapsedTime(last.Time) <= RejectionLifetime)
             throw Rejected($"No such image: {image}: it is not on this node, and {last.Reason}");
@@ -246,7 +246,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var name = PushedReference.InEngine(image);
         var previous = (await _engine.FindAsync(name, ct))?.ID;
         var belongsToHost =
-            previous is not null && !_records.Entries.Any(entry => entry.Id == previous && entry.Name == name);
+            previous is not null && !_records.Entries.Any(record => record.Id == previous && record.Name == name);
         if (belongsToHost || await IgnoreErrorAsync(_engine.ListAsync(ct)) is not { } images)
             return await pull();
         var before = images.Select(listed => listed.ID).ToHashSet(StringComparer.Ordinal);
@@ -265,17 +265,17 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
         void Record(ImageInspectResponse pulled) => _records.Update(all =>
         {
-            var isHostImage = before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID));
+            var isHostImage = before.Contains(pulled.ID) && !all.Any(record => IsPulled(record, pulled.ID));
             if (pulled.ID == previous || isHostImage)
                 return all;
-            return all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
+            return all.RemoveAll(record => IsPulled(record, pulled.ID) && record.Name == name)
                 .Add(new ImageRecord(name, pulled.ID, time.GetUtcNow()));
         });
     }
 
     /// <summary>Also compares the recorded image ID, because a user can push another image with this tag.</summary>
     internal async Task<ImageInspectResponse?> FindPeerCopyAsync(string tag, CancellationToken ct) =>
-        _records.Entries.FindLast(entry => entry.Name == tag && entry.CopyOf is not null) is { } copy
+        _records.Entries.FindLast(record => record.Name == tag && record.CopyOf is not null) is { } copy
         && await _engine.FindAsync(tag, ct) is { } found && found.ID == copy.Id
             ? found
             : null;
@@ -292,7 +292,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var stored = await _engine.FindAsync(tag, ct) ?? throw Rejected("the engine did not store the image");
         var added = new ImageRecord(
             tag, stored.ID, time.GetUtcNow(), Blobs: blobs, CopyOf: PushedReference.InEngine(request.Image));
-        _records.Update(all => all.RemoveAll(entry => entry.Name == tag && entry.Id == stored.ID).Add(added));
+        _records.Update(all => all.RemoveAll(record => record.Name == tag && record.Id == stored.ID).Add(added));
         Requests.Complete(tag, "");
         return true;
     }
@@ -304,7 +304,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var (name, isPrivate) = (PushedReference.InEngine(image), PrivateImages.OwnerOf(image) is not null);
         if (await FindByDigestAsync(Parse(image), ct) is not { } same)
             return await LoadAsync(header with { VerifiesLayers = isPrivate }, transfer, name, hasSpace, ct);
-        var blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
+        var blobs = _records.Entries.Find(record => record.Id == same.ID && record.Blobs is not null)?.Blobs?.ToList();
         await _engine.TagAsync(same.ID, name, ct);
         return (true, blobs);
     }
@@ -350,17 +350,17 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     private async Task RecordPushAsync(ImageRecord added, CancellationToken ct)
     {
         var tag = added.Tag;
-        var known = _records.Entries.Find(entry => entry.Pushed == added.Pushed);
+        var known = _records.Entries.Find(record => record.Pushed == added.Pushed);
         var isLatestPush = added.TaggedAt > 0
-            && !_records.Entries.Any(entry => entry.Tag == tag && entry.TaggedAt > added.TaggedAt);
+            && !_records.Entries.Any(record => record.Tag == tag && record.TaggedAt > added.TaggedAt);
         added = isLatestPush
             ? added with { OwnsTag = await TrySetUserTagAsync(added, ct) }
             : added with
             {
                 TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
             };
-        _records.Update(all => all.Where(entry => entry.Pushed != added.Pushed)
-            .Select(entry => isLatestPush && entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry)
+        _records.Update(all => all.Where(record => record.Pushed != added.Pushed)
+            .Select(old => isLatestPush && old.Tag == tag ? old with { TaggedAt = 0, OwnsTag = false } : old)
             .Append(added));
     }
 
@@ -377,7 +377,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     {
         var image = unused.Entries[0];
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(image.Name), ct);
-        var current = _records.Entries.Where(entry => entry.Name == image.Name && entry.Id == image.Id);
+        var current = _records.Entries.Where(record => record.Name == image.Name && record.Id == image.Id);
         if (!current.SequenceEqual(unused.Entries))
             return false; // pushed again in the meantime
         if (image.Pushed.Length > 0)
@@ -395,14 +395,14 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     }
 
     /// <summary>Finds or recovers an image. Otherwise deletes its record, so that managers learn of the loss.</summary>
-    private async Task<ImageInspectResponse?> FindRecoverOrForgetAsync(string name, CancellationToken ct)
+    private async Task<ImageInspectResponse?> FindOrRecoverAsync(string name, CancellationToken ct)
     {
         var before = _records.Entries;
         if (await _engine.FindAsync(name, ct) is { } found)
             return found;
         if (await RecoverPrunedAsync(name, ct) is { } restored)
             return restored;
-        _records.Remove(before.Where(entry => entry.Name == name));
+        _records.Remove(before.Where(record => record.Name == name));
         return null;
     }
 
@@ -410,7 +410,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     private async Task<ImageInspectResponse?> RecoverPrunedAsync(string name, CancellationToken ct)
     {
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        if (_records.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known)
+        if (_records.Entries.FindLast(record => record.Name == name && record.Pushed.Length > 0) is not { } known)
             return null;
         var isRestorable = await _pins.IsPinnedAsync(known.Id, ct) || await _archives.TryLoadAsync(known, ct);
         if (!isRestorable || await _engine.FindAsync(known.Id, ct) is null)
@@ -419,13 +419,12 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         return await _engine.FindAsync(name, ct);
     }
 
-    /// <summary>Finds the image under any name that it was pushed with.</summary>
     private async Task<ImageInspectResponse?> FindByDigestAsync(ImageName pushed, CancellationToken ct)
     {
-        foreach (var entry in _records.Entries)
-            if (entry.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
-                && PrivateImages.MayReuseLayers(pushed.Text, entry.Name)
-                && await _engine.FindAsync(entry.Name, ct) is { } found && found.ID == entry.Id)
+        foreach (var record in _records.Entries)
+            if (record.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
+                && PrivateImages.MayReuseLayers(pushed.Text, record.Name)
+                && await _engine.FindAsync(record.Name, ct) is { } found && found.ID == record.Id)
                 return found;
         return null;
     }
@@ -433,11 +432,11 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     /// <summary>The blobs of the longest run of base layers that a pushed image in the engine shares.</summary>
     private async Task<List<LayerBlob>> FindBlobsAsync(string image, IEnumerable<string> layers, CancellationToken ct)
     {
-        var candidates = _records.Entries.Where(entry => PrivateImages.MayReuseLayers(image, entry.Name))
-            .Select(entry => (Entry: entry, Blobs: entry.SharedBlobs(layers)))
+        var candidates = _records.Entries.Where(record => PrivateImages.MayReuseLayers(image, record.Name))
+            .Select(record => (Record: record, Blobs: record.SharedBlobs(layers)))
             .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
-        foreach (var (entry, blobs) in candidates)
-            if ((await IgnoreErrorAsync(_engine.FindAsync(entry.Name, ct)))?.ID == entry.Id)
+        foreach (var (record, blobs) in candidates)
+            if ((await IgnoreErrorAsync(_engine.FindAsync(record.Name, ct)))?.ID == record.Id)
                 return blobs;
         return [];
     }
@@ -456,11 +455,11 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     }
 
     private bool OwnsTag(string tag, string id) =>
-        _records.Entries.Any(entry => entry.OwnsTag && entry.Tag == tag && entry.Id == id);
+        _records.Entries.Any(record => record.OwnsTag && record.Tag == tag && record.Id == id);
 
-    private static bool IsPulled(ImageRecord entry, string id) => entry.Pushed.Length == 0 && entry.Id == id;
+    private static bool IsPulled(ImageRecord record, string id) => record.Pushed.Length == 0 && record.Id == id;
 
-    private static string NameOf(ImageRecord entry) => entry.Pushed.Length > 0 ? entry.Pushed : entry.Name;
+    private static string NameOf(ImageRecord record) => record.Pushed.Length > 0 ? record.Pushed : record.Name;
 
     private static string RepositoryOf(string name) => ImageName.NamesOf(name)[0];
 

@@ -25,19 +25,19 @@ internal static class UnusedImages
                 .Where(id => id.Length >= ShortIdDigits && id.All(char.IsAsciiHexDigitLower)),
         ];
         var images = listed.DistinctBy(image => image.ID).ToDictionary(image => image.ID, StringComparer.Ordinal);
-        var groups = tracked.GroupBy(entry => (entry.Name, entry.Id))
-            .OrderBy(group => group.Max(entry => entry.ArrivedAt));
+        var groups = tracked.GroupBy(record => (record.Name, record.Id))
+            .OrderBy(group => group.Max(record => record.ArrivedAt));
         foreach (var group in groups)
         {
             var (name, id) = group.Key;
             if (!images.TryGetValue(id, out var image))
                 continue;
-            // The containerd image store also lists digests as tags.
+            // Skip the placeholder "<none>", and the digests that the containerd image store lists as tags.
             string[] tags =
                 [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsImmutable(tag))];
             var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(neededNames.Contains)
                 || (ImageName.IsImmutable(name) && neededNames.Contains(name))
-                || group.Any(entry => entry.CopyOf is { } original && neededNames.Contains(original));
+                || group.Any(record => record.CopyOf is { } original && neededNames.Contains(original));
             var isNeededById = neededIds.Any(
                 prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal));
             if (isNeededByName || isNeededById)
@@ -48,12 +48,12 @@ internal static class UnusedImages
     }
 
     private static ImmutableArray<string> NamesToRemove(
-        ImageRecord[] entries, string[] tags, IReadOnlyList<ImageRecord> tracked)
+        ImageRecord[] records, string[] tags, IReadOnlyList<ImageRecord> tracked)
     {
-        var (name, id) = (entries[0].Name, entries[0].Id);
-        if (entries[0].Pushed.Length > 0) // of a pushed image, remove only the tags that swarmnet set
-            return [.. entries.Where(entry => entry.OwnsTag).Select(entry => entry.Tag).Append(name).Intersect(tags)];
-        var ownTags = tracked.Where(entry => entry.Id == id).SelectMany(entry => new[] { entry.Name, entry.Tag });
+        var (name, id) = (records[0].Name, records[0].Id);
+        if (records[0].Pushed.Length > 0) // of a pushed image, remove only the tags that swarmnet set
+            return [.. records.Where(item => item.OwnsTag).Select(item => item.Tag).Append(name).Intersect(tags)];
+        var ownTags = tracked.Where(record => record.Id == id).SelectMany(record => new[] { record.Name, record.Tag });
         if (tags.Except(ownTags).Any())
             return []; // the host has tagged the pulled image for its own use
         if (ImageName.IsImmutable(name) || tags.Contains(name))

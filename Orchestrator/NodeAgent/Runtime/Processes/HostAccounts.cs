@@ -3,7 +3,6 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>A user of this host, by number.</summary>
 internal sealed record HostAccount(uint User, uint Group)
 {
     internal string Home { get; init; } = "/";
@@ -22,16 +21,16 @@ internal sealed class HostAccounts(string directory = "/etc")
         var parts = user.Split(':', 2);
         if (parts[0] is "" or "-")
             parts[0] = $"{LibC.geteuid()}";
-        var entry = Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Matches(fields, parts[0]));
-        var id = entry is not null ? Number(entry[2]) : Number(parts[0]);
-        if (id is null)
-            throw new RuntimeException(RuntimeFailure.Rejected, $"there is no user {parts[0]} on this host");
-        var group = parts.Length == 2 ? GroupOf(parts[1]) : Number(entry?[3] ?? "0") ?? 0;
-        var member = entry is null ? [] : Memberships(entry[0]);
-        return new HostAccount(id.Value, group)
+        // The fields of a passwd line are name:password:uid:gid:comment:home:shell.
+        var passwd = Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Matches(fields, parts[0]));
+        var uid = Number(passwd is not null ? passwd[2] : parts[0])
+            ?? throw new RuntimeException(RuntimeFailure.Rejected, $"there is no user {parts[0]} on this host");
+        var group = parts.Length == 2 ? GroupOf(parts[1]) : Number(passwd?[3] ?? "0") ?? 0;
+        var memberships = passwd is null ? [] : Memberships(passwd[0]);
+        return new HostAccount(uid, group)
         {
-            Home = entry?[5] is { Length: > 0 } home ? home : "/",
-            Groups = [.. groups.Select(GroupOf).Concat(member).Append(group).Distinct()],
+            Home = passwd?[5] is { Length: > 0 } home ? home : "/",
+            Groups = [.. groups.Select(GroupOf).Concat(memberships).Append(group).Distinct()],
         };
     }
 

@@ -72,7 +72,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver obser
         !Directory.EnumerateFileSystemEntries(plan.Source).Any()
         && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsReserved(plan)));
 
-    /// <summary>A created task will write to the volume: all containers of a pod are created before any runs.</summary>
+    /// <summary>Whether a created container will write to the volume, as in a pod that has not started yet.</summary>
     private bool IsReserved(MountPlan plan) => observer.All().Any(other =>
         other.Sandbox.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
         && observer.Observe(other).State == ContainerState.Created);
@@ -117,13 +117,15 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver obser
         _ when LacksSource(mount) => $"there is no directory {mount.Source} on this host",
         _ when !mount.Target.StartsWith('/') || $"{mount.Target}{mount.Volume?.Subpath}".Contains('\0') =>
             "the target must be an absolute path",
-        _ when Normalized(mount.Target) is var target && (SystemDirectories.Contains(target)
-            || MountPlan.IsWithin(target, "/proc") || MountPlan.IsWithin(target, "/sys")) =>
+        _ when IsSystemPath(Normalized(mount.Target)) =>
             "a process task needs the host's files there: choose another target",
         { Volume.Subpath: var subpath } when subpath.StartsWith('/') || subpath.Split('/').Contains("..") =>
             $"the subpath {subpath} must be relative, without \"..\"",
         _ => null,
     };
+
+    private static bool IsSystemPath(string path) =>
+        SystemDirectories.Contains(path) || MountPlan.IsWithin(path, "/proc") || MountPlan.IsWithin(path, "/sys");
 
     private static bool LacksSource(Mount mount) =>
         mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));

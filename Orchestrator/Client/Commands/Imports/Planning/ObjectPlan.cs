@@ -24,10 +24,11 @@ internal sealed class ObjectPlan
         _state = state;
         var old = state.Old;
         var services = state.ServicesOf((units ?? state.Units).Where(unit => !state.IsMoved(unit)).ToList());
-        var networks = services.SelectMany(x => x.Networks).Select(x => old.Network(x.Target)?.Name).ToList();
-        var configs = services.SelectMany(x => x.Spec.ConfigNames()).ToList();
-        var secrets = services.SelectMany(x => x.Spec.SecretNames()).ToList();
-        _usedSecrets = [.. services.Where(x => !old.IsJob(x)).SelectMany(x => x.Spec.SecretNames())];
+        var networks = services.SelectMany(service => service.Networks)
+            .Select(attachment => old.Network(attachment.Target)?.Name).ToList();
+        var configs = services.SelectMany(service => service.Spec.ConfigNames()).ToList();
+        var secrets = services.SelectMany(service => service.Spec.SecretNames()).ToList();
+        _usedSecrets = [.. services.Where(service => !old.IsJob(service)).SelectMany(item => item.Spec.SecretNames())];
 
         foreach (var node in old.Nodes.OrderBy(NameSearch.NameOf, StringComparer.Ordinal))
             AddLabels(node);
@@ -78,7 +79,7 @@ internal sealed class ObjectPlan
     {
         var subject = $"node {NameSearch.NameOf(node)}";
         var labels = (node.Spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
-        var isPausedByUs = labels.Remove(PausedLabel);
+        var isPausedByRollback = labels.Remove(PausedLabel);
         if (_state.NewNode(node.Id) is not { } found)
         {
             Findings.Add(new(subject, "it is not a swarmnet node" + (labels.Count == 0 ? ""
@@ -86,8 +87,8 @@ internal sealed class ObjectPlan
             return;
         }
         if (_state.OldNode(found.Description.Hostname!) != node)
-            return; // a stale node entry of a host that has since rejoined the swarm
-        if (node.Spec.Availability != found.Spec.Availability && !isPausedByUs)
+            return; // a stale node of a host that has since rejoined the swarm
+        if (node.Spec.Availability != found.Spec.Availability && !isPausedByRollback)
             Findings.Add(new(subject, $"its availability is {node.Spec.Availability} in Swarm, and stays "
                 + $"{found.Spec.Availability} in swarmnet"));
         if (node.Spec.Role != found.Spec.Role)

@@ -25,7 +25,7 @@ internal static class NetworkPolicyChecks
             throw ApiException.Bad($"label {option.Label}: cannot be enforced on the network "
                 + $"{state.Network(new(other.Network))?.Spec.Name ?? other.Network}: use only overlay networks");
 
-        // A stack's preview lacks the networks that are yet to be created, so Admit checks its actual write.
+        // A stack's dry run lacks the networks that are not created yet, so Admit checks a stack's services instead.
         if (!spec.Labels.ContainsKey(StackLabels.Namespace))
             RequireNetwork(state, spec);
     }
@@ -77,7 +77,7 @@ internal static class NetworkPolicyChecks
         NetworkPolicyOptions.AllowFrom.Of(spec).DistinctBy(name => name.Name)
             .Where(name => NamesOtherServiceInNamespace(spec, name)
                 && NetworkPolicies.Resolve(state, spec, name).IsEmpty)
-            .Select(name => UnknownCallerWarning(spec, name, HintFor(state, spec, name)));
+            .Select(name => UnknownCallerWarning(spec, name, SpellingHint(state, spec, name)));
 
     private static ServiceOption? FirstPolicyOption(ServiceSpec spec) =>
         OptionRules.Active(spec).FirstOrDefault(NetworkPolicyOptions.All.Contains);
@@ -99,24 +99,24 @@ internal static class NetworkPolicyChecks
                 : null;
 
         // A stack's services are created one by one, and callers usually come last.
-        var hint = HintFor(state, spec, name);
+        var hint = SpellingHint(state, spec, name);
         return hint is null && spec.Labels.ContainsKey(StackLabels.Namespace)
             ? null
             : UnknownCallerWarning(spec, name, hint);
     }
 
-    /// <summary>Whether it names another service in this namespace. Other namespaces' services stay secret.</summary>
+    /// <summary>Warnings cover only the spec's own namespace, so that they reveal no service of another one.</summary>
     private static bool NamesOtherServiceInNamespace(ServiceSpec spec, CallerName name) => !name.IsNone
         && !name.IsAnyone && (name.Namespace is null || Namespaces.ToStored(name.Namespace) == spec.Namespace)
         && !name.Service.Equals(spec.Name, StringComparison.OrdinalIgnoreCase);
 
-    private static string? HintFor(StateSnapshot state, ServiceSpec spec, CallerName name)
+    private static string? SpellingHint(StateSnapshot state, ServiceSpec spec, CallerName name)
     {
         var prefix = spec.Labels.TryGetValue(StackLabels.Namespace, out var stack) ? $"{stack}_" : "";
-        return Suggestions.Nearest(name.Service, state.In(spec.Namespace).Services.Values
+        var otherNames = state.In(spec.Namespace).Services.Values
             .Select(service => service.Spec.Name).Where(other => other != spec.Name)
-            .Select(other => other.StartsWith(prefix, StringComparison.Ordinal) ? other[prefix.Length..] : other))
-            is [var nearest, ..] ? $". Did you mean {nearest}?" : null;
+            .Select(other => other.StartsWith(prefix, StringComparison.Ordinal) ? other[prefix.Length..] : other);
+        return Suggestions.Nearest(name.Service, otherNames) is [var nearest, ..] ? $". Did you mean {nearest}?" : null;
     }
 
     private static string UnknownCallerWarning(ServiceSpec spec, CallerName name, string? hint) =>

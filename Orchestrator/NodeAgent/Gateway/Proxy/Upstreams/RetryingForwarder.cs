@@ -7,14 +7,13 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>
-/// Forwards a request of the gateway or the service mesh to a backend (a task) of its upstream (the service). A failed
-/// request is retried on another task if that is safe. If the service has a <see cref="HoldPolicy"/>, the request waits
-/// in a queue while no task is reachable, as after scaling to zero. The proxy's own responses are local replies.
+/// Forwards a request of the gateway or the service mesh to one of a service's tasks. As in Envoy, the service is the
+/// upstream, and a response from the proxy itself is a local reply. A failed request is retried on another task if that
+/// is safe. With a <see cref="HoldPolicy"/>, requests are queued while no task is reachable, as after scaling to zero.
 /// </summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
 {
-    /// <summary>The HTTP/2 error code REFUSED_STREAM.</summary>
-    private const int RefusedStream = 7;
+    private const int Http2RefusedStreamCode = 7;
 
     /// <summary>If a client disconnects after waiting this long, canary analysis counts the task as hanging.</summary>
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromSeconds(1);
@@ -81,7 +80,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         }
     }
 
-    /// <summary>A request without a route is from the service mesh, whose callers know the tasks' protocol.</summary>
+    /// <summary>Service mesh requests have no route. They keep HTTP/2, as callers know the tasks' protocol.</summary>
     private static bool UsesHttp2(Exchange exchange) =>
         exchange.Attempt.IsGrpc || (exchange.Route is null && HttpProtocol.IsHttp2(exchange.Http.Request.Protocol));
 
@@ -116,7 +115,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
     private static LocalReply? RefuseStream(Exchange exchange)
     {
         exchange.Fail(StatusCodes.Status503ServiceUnavailable, "the task refused the stream");
-        exchange.Http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(RefusedStream);
+        exchange.Http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(Http2RefusedStreamCode);
         return null;
     }
 
