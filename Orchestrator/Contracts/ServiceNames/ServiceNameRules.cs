@@ -1,6 +1,7 @@
 namespace Orchestrator.Contracts;
 
-/// <summary>Defaults and validation of a service name (like a Kubernetes Service), for managers and clients.</summary>
+/// <summary>Defaults and validation for a service name, which is like a Kubernetes Service: a DNS name and ports that
+/// lead to the tasks of its backend services. Both managers and clients apply these rules.</summary>
 public static class ServiceNameRules
 {
     public const int MaxServices = 100;
@@ -14,7 +15,6 @@ public static class ServiceNameRules
     private const int MaxLabelLength = 63;
     private const int MaxHostLength = 253;
 
-    /// <summary>The spec as the API returns it.</summary>
     public static ServiceNameSpecDto WithDefaults(ServiceNameSpecDto spec) => spec with
     {
         Name = spec.Name ?? "",
@@ -26,7 +26,7 @@ public static class ServiceNameRules
         ExternalName = string.IsNullOrEmpty(spec.ExternalName) ? null : spec.ExternalName,
     };
 
-    /// <summary>Whether the specs are equivalent. Both must refer to their network by name.</summary>
+    /// <summary>Compares the specs, and their collections by content. Both must name their network.</summary>
     public static bool AreSame(ServiceNameSpecDto first, ServiceNameSpecDto other)
     {
         (first, other) = (WithDefaults(first), WithDefaults(other));
@@ -40,7 +40,7 @@ public static class ServiceNameRules
     public static string? ProblemOf(ServiceNameSpecDto spec)
     {
         spec = WithDefaults(spec);
-        return LabelProblem("Name", spec.Name!) ?? LabelProblem("DnsName", spec.DnsName!)
+        return DnsLabelProblem("Name", spec.Name!) ?? DnsLabelProblem("DnsName", spec.DnsName!)
             ?? (spec.Network!.Length == 0 ? "Network: a service name needs an overlay network" : null)
             ?? (spec.ExternalName is null ? ServicesProblem(spec) : ExternalProblem(spec))
             ?? PortsProblem(spec.Ports!);
@@ -59,22 +59,23 @@ public static class ServiceNameRules
         { BySource: true, Ports.Count: > MaxPortsBySource } =>
             $"Ports: at most {MaxPortsBySource} are allowed with balancing by source",
         { Headless: true, BySource: true } => "BySource: a headless name has no load balancing",
-        _ => spec.Services!.Select(EntryProblem).FirstOrDefault(problem => problem is not null)
+        _ => spec.Services!.Select(BackendProblem).FirstOrDefault(problem => problem is not null)
             ?? (FindDuplicate(spec.Services!) is { } duplicate ? $"Services: {duplicate} is listed twice" : null),
     };
 
-    /// <param name="entry">a service, or one replica of it: <c>db</c> or <c>db.1</c></param>
-    private static string? EntryProblem(string entry)
+    /// <param name="backend">a service, or one replica of it: <c>db</c> or <c>db.1</c></param>
+    private static string? BackendProblem(string backend)
     {
-        var parts = entry.Split('.');
-        var hasSlot = parts is [_, [not '0', ..] and { Length: < 10 } slot] && slot.All(char.IsAsciiDigit);
-        return LabelProblem("Services", hasSlot ? parts[0] : entry);
+        var parts = backend.Split('.');
+        var namesReplica = parts is [_, { Length: > 0 and < 10 } slot] && slot[0] != '0' && slot.All(char.IsAsciiDigit);
+        return DnsLabelProblem("Services", namesReplica ? parts[0] : backend);
     }
 
     private static string? ExternalProblem(ServiceNameSpecDto spec)
     {
         var host = spec.ExternalName!.EndsWith('.') ? spec.ExternalName[..^1] : spec.ExternalName;
-        if (host.Length > MaxHostLength || !host.Split('.').All(IsLabel) || host.Split('.')[^1].All(char.IsAsciiDigit))
+        var labels = host.Split('.');
+        if (host.Length > MaxHostLength || !labels.All(IsDnsLabel) || labels[^1].All(char.IsAsciiDigit))
             return $"ExternalName: '{Printable(host)}' is not a host name, such as db.example.com";
         if (spec is { Services.Count: > 0 } or { Headless: true } or { PublishNotReady: true } or { BySource: true })
             return "ExternalName: an external name is only a CNAME record; it cannot have services or their settings";
@@ -93,8 +94,8 @@ public static class ServiceNameRules
                 return $"Ports: the protocol '{Printable(port.Protocol!)}' is not tcp, udp or sctp";
             if (port.Port is 0 or > ushort.MaxValue || port.TargetPort > ushort.MaxValue)
                 return $"Ports: {port.Port}:{port.TargetPort} is not valid; ports range from 1 to 65535";
-            // An SRV record's label has an underscore before it.
-            if (port.Name is { } name && (!IsLabel(name) || name.Length == MaxLabelLength))
+            // An SRV record prefixes the name with an underscore, which counts toward the DNS label's length.
+            if (port.Name is { } name && (!IsDnsLabel(name) || name.Length == MaxLabelLength))
                 return $"Ports: the name '{Printable(name)}' is not valid: use at most 62 letters, digits, - and _";
         }
         var duplicate = FindDuplicate(ports.Select(port => $"{port.Port}/{port.Protocol}"))
@@ -105,11 +106,11 @@ public static class ServiceNameRules
     private static string? FindDuplicate(IEnumerable<string> texts) =>
         texts.GroupBy(text => text, StringComparer.OrdinalIgnoreCase).FirstOrDefault(group => group.Count() > 1)?.Key;
 
-    private static string? LabelProblem(string field, string text) => IsLabel(text) ? null
+    private static string? DnsLabelProblem(string field, string text) => IsDnsLabel(text) ? null
         : $"{field}: '{Printable(text)}' is not a valid name: use at most {MaxLabelLength} letters, digits, - and _, "
             + "with a letter or digit at both ends";
 
-    private static bool IsLabel(string text) => text.Length is > 0 and <= MaxLabelLength
+    private static bool IsDnsLabel(string text) => text.Length is > 0 and <= MaxLabelLength
         && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1])
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 

@@ -15,7 +15,6 @@ public sealed class AutoscaleController : IController
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    /// <summary>The start or end of a problem is recorded only after this long.</summary>
     private static readonly TimeSpan MinProblemDuration = TimeSpan.FromSeconds(30);
 
     /// <summary>After a longer pause, or a jump of the clock, the windows lack data and restart.</summary>
@@ -27,10 +26,10 @@ public sealed class AutoscaleController : IController
 
     public TableSet Watches { get; } = new(Table.Services, Table.Autoscalers);
 
-    /// <summary>The highest count that the quota of a service's namespace allows.</summary>
+    /// <summary>The highest replica count that the quota of a service's namespace allows.</summary>
     public Func<StateSnapshot, Service, int> Quota { get; init; } = static (_, _) => int.MaxValue;
 
-    /// <summary>The latest result of a service's query. It must not block.</summary>
+    /// <summary>The latest result of a service's custom metric query. It must not block.</summary>
     public Func<Service, QueryResult> Query { get; init; } = static _ => QueryResult.Failed("queries are not run");
 
     /// <summary>The replicas that the forecast requires now, or 0. Called only with <c>predict=true</c>.</summary>
@@ -62,7 +61,8 @@ public sealed class AutoscaleController : IController
             Change[] conditions = service is null ? [] : [Change.Require(service)]; // fails if the service has changed
             return new(record is null ? [] : [Transaction.Of([.. conditions, Change.Delete(record)])], null);
         }
-        var (stored, current) = (record?.Replicas ?? (int)service.Spec.Mode.Replicas, (int)state.ReplicasOf(service));
+        var stored = record?.Replicas ?? (int)service.Spec.Mode.Replicas;
+        var current = (int)state.ReplicasOf(service);
         var tracked = StateOf(service, policy, record, now);
         // The two differ if the stored count is outside the policy's range. That correction is recorded first.
         var decision = stored == current
@@ -114,11 +114,11 @@ public sealed class AutoscaleController : IController
 
     private ScalingState StateOf(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
     {
-        var text = AutoscaleOptions.Policy.TextIn(service.Spec)!;
-        if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != text
+        var policyText = AutoscaleOptions.Policy.TextIn(service.Spec)!;
+        if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != policyText
             || now < tracked.EvaluatedAt || now - tracked.EvaluatedAt > MaxPause)
         {
-            _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ProblemSince = now };
+            _tracked[service.Key] = tracked = new(policyText, new Autoscaler(policy)) { ProblemSince = now };
             // Another leader's clock may have been ahead.
             foreach (var decision in (record?.Decisions ?? []).Where(decision => decision.At <= now))
                 tracked.Scaler.Replay(decision);
@@ -127,7 +127,7 @@ public sealed class AutoscaleController : IController
         return tracked;
     }
 
-    /// <summary>Identifies what an operator may have to resolve; empty if there is nothing.</summary>
+    /// <summary>A key that identifies the decision's problem, to detect changes; empty if it has none.</summary>
     private static string ProblemOf(ScalingDecision? decision)
     {
         if (decision is null)

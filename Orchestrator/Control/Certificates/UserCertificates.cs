@@ -14,15 +14,14 @@ public static class UserCertificates
     private const int MaxChainLength = 6;
     private const int MaxChainCharacters = 24 * 1024;
 
-    /// <summary>Checks a spec's certificate options before it is written.</summary>
-    /// <param name="state">before the write</param>
-    /// <param name="now">for the expiry; the time of the newest event if null</param>
-    /// <returns>the error, or null</returns>
+    /// <summary>Checks a spec's certificate options before it is written. Returns the error, or null.</summary>
+    /// <param name="state">the state before the write</param>
+    /// <param name="now">the time at which certificates must be valid; null uses the time of the newest event</param>
     public static string? Problem(StateSnapshot state, ServiceSpec spec, DateTimeOffset? now = null)
     {
         var (hosts, mode) = (CertificateSources.HostsOf(spec).ToArray(), GatewayOptions.Tls.Of(spec));
         var names = GatewayOptions.Certificates.Of(spec);
-        // A certificate that has expired since must not block unrelated updates.
+        // Unchanged options are not checked, so a certificate that has expired does not block unrelated updates.
         if (hosts.Length == 0 || IsUnchanged(state, spec, hosts))
             return null;
         if (!names.IsEmpty && mode != TlsMode.Auto)
@@ -43,8 +42,7 @@ public static class UserCertificates
         };
     }
 
-    /// <summary>Checks the next version of a secret against the services that take a certificate from it.</summary>
-    /// <returns>the error, or null</returns>
+    /// <summary>Checks a secret's next version against the services that take a certificate from it.</summary>
     public static string? RotationProblem(StateSnapshot state, Secret next, DateTimeOffset now)
     {
         foreach (var service in state.In(next.Namespace).Services.Values)
@@ -53,18 +51,18 @@ public static class UserCertificates
             if (!before.Any(IsRotated))
                 continue;
             var bundle = PemBundle.Of(next);
-            NamedBundle[] after = [.. before.Select(file => IsRotated(file) ? file with { Bundle = bundle } : file)];
+            PemFile[] after = [.. before.Select(file => IsRotated(file) ? file with { Bundle = bundle } : file)];
             string[] hosts = [.. CertificateSources.HostsOf(service.Spec)];
-            // A chain and a key in two secrets cannot change at once. The previous pair is served in between.
-            var isPartial = after.Length > 1 && (bundle.Keys.IsEmpty || bundle.Certificates.IsEmpty);
-            var problem = FilesProblem([.. after.Where(IsRotated)], after, hosts, now, allowsNoKey: isPartial)
+            // A chain and its key in two secrets are rotated one at a time. Meanwhile, the previous pair is served.
+            var isHalfOfPair = after.Length > 1 && (bundle.Keys.IsEmpty || bundle.Certificates.IsEmpty);
+            var problem = FilesProblem([.. after.Where(IsRotated)], after, hosts, now, allowsNoKey: isHalfOfPair)
                 ?? LossProblem(before, after, hosts);
             if (problem is not null && hosts.Length > 0)
                 return $"service {service.Spec.Name} takes a certificate from this secret: {problem}";
         }
         return null;
 
-        bool IsRotated(NamedBundle file) => file.Name.Equals(next.Name, StringComparison.OrdinalIgnoreCase);
+        bool IsRotated(PemFile file) => file.Name.Equals(next.Name, StringComparison.OrdinalIgnoreCase);
     }
 
     public static bool Covers(StateSnapshot state, ServiceSpec spec, string host) => Covers(FilesOf(state, spec), host);
@@ -85,7 +83,7 @@ public static class UserCertificates
                 && GatewayOptions.Domains.IsSet(other) && GatewayOptions.Tls.Of(other) != TlsMode.Off)
             .SelectMany(CertificateSources.HostsOf);
 
-    private static UserCertificate Find(NamedBundle[] files, string host)
+    private static UserCertificate Find(PemFile[] files, string host)
     {
         var candidates = files.SelectMany(file => LeavesOf(file, host).Select(leaf => (Secret: file, Leaf: leaf)))
             .OrderByDescending(candidate => candidate.Leaf.NotAfter).ToArray();
@@ -93,7 +91,7 @@ public static class UserCertificates
         {
             if (KeyOf(files, leaf) is not { } key)
                 continue;
-            var issued = leaf.ToIssued(CertificateSource.Secret, IssuersOf([file, .. files], leaf), key.Pem);
+            var issued = leaf.ToIssued(CertificateSource.Secret, IntermediatesOf([file, .. files], leaf), key.Pem);
             return issued.Chain.Length > MaxChainCharacters
                 ? new(null, $"the chain in secret {file.Name} is larger than {MaxChainCharacters / 1024} KiB")
                 : new(issued with { Origin = file.Name }, null);
@@ -103,15 +101,15 @@ public static class UserCertificates
         return new(null, FirstProblem(files.Select(ReadProblem)) ?? CertificateSources.WildcardProblem(host));
     }
 
-    /// <summary>Checks the <paramref name="examined"/> files. Their keys may be in any of the files.</summary>
+    /// <summary>Checks the files in <paramref name="toCheck"/>. Their keys may be in any of the files.</summary>
     private static string? FilesProblem(
-        NamedBundle[] examined, NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey) =>
-        FirstProblem(examined.Select(ReadProblem))
-        ?? FirstProblem(examined.Select(file => CertificateProblem(file, files, hosts, now, allowsNoKey)));
+        PemFile[] toCheck, PemFile[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey) =>
+        FirstProblem(toCheck.Select(ReadProblem))
+        ?? FirstProblem(toCheck.Select(file => CertificateProblem(file, files, hosts, now, allowsNoKey)));
 
     /// <summary>Checks that a readable file's certificates match a host, are valid now, and have a key.</summary>
     private static string? CertificateProblem(
-        NamedBundle file, NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey)
+        PemFile file, PemFile[] files, string[] hosts, DateTimeOffset now, bool allowsNoKey)
     {
         var leaves = hosts.SelectMany(host => LeavesOf(file, host)).Distinct().ToArray();
         var names = file.Bundle!.Certificates.SelectMany(cert => cert.Names).Distinct().Take(5).ToArray();
@@ -122,9 +120,9 @@ public static class UserCertificates
         foreach (var leaf in leaves)
         {
             if (leaf.NotAfter <= now)
-                return $"the certificate in secret {file.Name} expired on {Text(leaf.NotAfter)}";
+                return $"the certificate in secret {file.Name} expired on {FormatTime(leaf.NotAfter)}";
             if (leaf.NotBefore > now + TimeSpan.FromMinutes(5) && isTimeKnown)
-                return $"the certificate in secret {file.Name} is not valid before {Text(leaf.NotBefore)}";
+                return $"the certificate in secret {file.Name} is not valid before {FormatTime(leaf.NotBefore)}";
             if (!allowsNoKey && KeyOf(files, leaf) is null)
                 return KeyProblem(files, file);
         }
@@ -132,7 +130,7 @@ public static class UserCertificates
     }
 
     /// <summary>Some certificate must cover a host, and a file with only keys must match such a certificate.</summary>
-    private static string? UnusedFileProblem(NamedBundle[] files, string[] hosts)
+    private static string? UnusedFileProblem(PemFile[] files, string[] hosts)
     {
         var used = files.SelectMany(file => hosts.SelectMany(host => LeavesOf(file, host))).ToArray();
         if (files.Length > 0 && used.Length == 0)
@@ -144,42 +142,44 @@ public static class UserCertificates
     }
 
     /// <summary>A rotation must not take away a host's certificate, or the last private key.</summary>
-    private static string? LossProblem(NamedBundle[] before, NamedBundle[] after, string[] hosts) =>
-        hosts.FirstOrDefault(name => Covers(before, name) && !Covers(after, name)) is { } host
-            ? $"the new certificate is not valid for {host}"
-            : after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null;
+    private static string? LossProblem(PemFile[] before, PemFile[] after, string[] hosts)
+    {
+        if (hosts.FirstOrDefault(name => Covers(before, name) && !Covers(after, name)) is { } host)
+            return $"the new certificate is not valid for {host}";
+        return after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null;
+    }
 
     private static string? FirstProblem(IEnumerable<string?> problems) => problems.OfType<string>().FirstOrDefault();
 
-    private static string? ReadProblem(NamedBundle file) => file.Bundle switch
+    private static string? ReadProblem(PemFile file) => file.Bundle switch
     {
         null => $"secret {file.Name} not found: create it with 'swarmnet secret create {file.Name} FILE'",
         { Problem: { } problem } => $"secret {file.Name} {problem}",
         _ => null,
     };
 
-    private static string KeyProblem(NamedBundle[] files, NamedBundle file) =>
+    private static string KeyProblem(PemFile[] files, PemFile file) =>
         files.Prepend(file).FirstOrDefault(other => other.Bundle is { Keys.IsEmpty: false }) is { } holder
             ? $"the private key in secret {holder.Name} does not match the certificate in secret {file.Name}"
             : $"the certificate in secret {file.Name} has no private key: append the key to the secret, or add it "
                 + "with another --domain-certificate";
 
-    private static NamedBundle[] FilesOf(StateSnapshot state, ServiceSpec spec) =>
+    private static PemFile[] FilesOf(StateSnapshot state, ServiceSpec spec) =>
     [
-        .. GatewayOptions.Certificates.Of(spec).Select(name => new NamedBundle(
+        .. GatewayOptions.Certificates.Of(spec).Select(name => new PemFile(
             name, state.In(spec.Namespace).SecretNamed(name) is { } secret ? PemBundle.Of(secret) : null)),
     ];
 
-    private static bool Covers(NamedBundle[] files, string host) => files.Any(file => LeavesOf(file, host).Any());
+    private static bool Covers(PemFile[] files, string host) => files.Any(file => LeavesOf(file, host).Any());
 
-    private static IEnumerable<PemCertificate> LeavesOf(NamedBundle file, string host) =>
+    private static IEnumerable<PemCertificate> LeavesOf(PemFile file, string host) =>
         (file.Bundle?.Certificates ?? []).Where(cert => cert.Names.Any(name => DomainName.Covers(name, host)));
 
-    private static PemKey? KeyOf(NamedBundle[] files, PemCertificate leaf) =>
+    private static PemKey? KeyOf(PemFile[] files, PemCertificate leaf) =>
         files.SelectMany(file => file.Bundle?.Keys ?? []).FirstOrDefault(key => key.PublicKey == leaf.PublicKey);
 
-    /// <summary>Without the root, which clients already have.</summary>
-    private static List<PemCertificate> IssuersOf(NamedBundle[] files, PemCertificate leaf)
+    /// <summary>Builds the leaf's chain of intermediate certificates. Omits the root, which clients have.</summary>
+    private static List<PemCertificate> IntermediatesOf(PemFile[] files, PemCertificate leaf)
     {
         var pool = files.SelectMany(file => file.Bundle?.Certificates ?? []).Where(cert => cert.Subject != cert.Issuer)
             .ToArray();
@@ -194,10 +194,10 @@ public static class UserCertificates
         return chain;
     }
 
-    private static string Text(DateTimeOffset time) => time.ToString("u", CultureInfo.InvariantCulture);
+    private static string FormatTime(DateTimeOffset time) => time.ToString("u", CultureInfo.InvariantCulture);
 
     /// <param name="Bundle">null if the secret does not exist</param>
-    private sealed record NamedBundle(string Name, PemBundle? Bundle);
+    private sealed record PemFile(string Name, PemBundle? Bundle);
 }
 
 /// <summary>Exactly one of the two is set.</summary>

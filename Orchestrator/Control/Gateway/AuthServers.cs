@@ -5,17 +5,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// Forward authentication, as in Traefik: the gateway's proxy checks each request to a protected service (a "site")
-/// with another service, its auth server. The proxy can reach every task, and passes a denial's body to the client,
-/// so namespace isolation and <c>--allow-from</c> are enforced here, when the server's address is resolved. Pure.
-/// </summary>
+/// <summary>Forward authentication, as in Traefik: the gateway's proxy checks each request to a protected service (a
+/// "site") with an auth server. The proxy can reach every task, and passes a denial's body to the client, so namespace
+/// isolation and <c>--allow-from</c> are enforced here, when the server's address is resolved. Pure.</summary>
 public static class AuthServers
 {
     private static readonly ConditionalWeakTable<StateSnapshot, ILookup<ServiceId, AuthReference>> ReferencesByServer =
         [];
 
-    /// <returns>the server, or why it cannot be used</returns>
     public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)
     {
         state = state.Unscoped;
@@ -84,8 +81,8 @@ public static class AuthServers
             ReferencesByServer.TryAdd(after, ReferencesOf(before));
             return [];
         }
-        var changed = ReferencesOf(before).SelectMany(links => links).ToHashSet();
-        changed.SymmetricExceptWith(ReferencesOf(after).SelectMany(links => links));
+        var changed = ReferencesOf(before).SelectMany(references => references).ToHashSet();
+        changed.SymmetricExceptWith(ReferencesOf(after).SelectMany(references => references));
         return changed.SelectMany(reference => new[] { reference.Site.Value, reference.Server.Service.Value });
     }
 

@@ -47,11 +47,10 @@ internal static class DomainRollback
             return spec;
         spec = RestoreLabels(
             spec, earlierSpec, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);
-        return WithRoutePorts(WithScopedBackendTls(spec, earlierSpec), earlierSpec);
+        return WithRoutePorts(WithPerRouteBackendTls(spec, earlierSpec), earlierSpec);
     }
 
-    /// <summary>Restores the backend TLS overrides of individual hosts and paths.</summary>
-    private static ServiceSpec WithScopedBackendTls(ServiceSpec spec, ServiceSpec earlierSpec)
+    private static ServiceSpec WithPerRouteBackendTls(ServiceSpec spec, ServiceSpec earlierSpec)
     {
         var (current, earlier) = (RouteOptions.Scoped.Of(spec), RouteOptions.Scoped.Of(earlierSpec));
         return current.Any(IsBackendTls) || earlier.Any(IsBackendTls)
@@ -66,21 +65,22 @@ internal static class DomainRollback
     private static ServiceSpec WithRoutePorts(ServiceSpec spec, ServiceSpec earlierSpec)
     {
         var domains = GatewayOptions.Domains;
-        var earlierByName = ItemsOf(earlierSpec).ToLookup(domains.Type.ItemKey!, StringComparer.Ordinal);
-        var routes = ItemsOf(spec);
+        var nameOf = domains.Type.ItemKey!; // the HOST/PATH part of a route
+        var earlierByName = RouteTextsOf(earlierSpec).ToLookup(nameOf, StringComparer.Ordinal);
+        var routes = RouteTextsOf(spec);
         var restored = Array.ConvertAll(
-            routes, item => earlierByName[domains.Type.ItemKey!(item)].FirstOrDefault() ?? WithEarlierPort(item));
+            routes, item => earlierByName[nameOf(item)].FirstOrDefault() ?? WithEarlierPort(item));
         if (restored.SequenceEqual(routes))
             return spec;
-        return restored.SequenceEqual(ItemsOf(earlierSpec))
+        return restored.SequenceEqual(RouteTextsOf(earlierSpec))
             ? RestoreLabels(spec, earlierSpec, label => label == domains.Label)
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
-        string[] ItemsOf(ServiceSpec source) => OptionTypes.SplitItems(domains.TextIn(source)!, allowsCommas: false);
+        string[] RouteTextsOf(ServiceSpec owner) => OptionTypes.SplitItems(domains.TextIn(owner)!, allowsCommas: false);
 
         string WithEarlierPort(string item)
         {
-            var (name, currentRoutes) = (domains.Type.ItemKey!(item), domains.Of(spec));
+            var (name, currentRoutes) = (nameOf(item), domains.Of(spec));
             if (currentRoutes.FirstOrDefault(route => GatewayOptions.NameOf(route) == name) is not { } added
                 || TargetPorts.EarlierRouteOf(added, currentRoutes, domains.Of(earlierSpec)) is not { } old
                 || old.Port == added.Port)

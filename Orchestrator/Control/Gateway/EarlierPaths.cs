@@ -7,9 +7,9 @@ namespace Orchestrator.Control.Gateway;
 /// paths. A route is a host and a path prefix, like a rule of an Ingress. Pure.</summary>
 internal static class EarlierPaths
 {
-    /// <summary>Restores the routes that were removed by the update that last changed the task template. Skips a route
-    /// if another service owns it or its whole host was removed. A later update's removals are not undone.</summary>
-    /// <param name="spec">the service's spec, as adjusted for routing so far</param>
+    /// <summary>Adds back the routes that were removed by the update that last changed the task template. Routes that a
+    /// later update removed stay removed, as do those that another service owns or whose whole host is gone.</summary>
+    /// <param name="spec">the spec to add the routes to; it may differ from the service's stored spec</param>
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
     {
         var routes = GatewayOptions.RoutesOf(spec);
@@ -22,13 +22,13 @@ internal static class EarlierPaths
         bool MayRestore(HttpRoute route) => routes.Any(other => other.Host == route.Host)
             && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
 
-        // A route must name the newest tasks' port; older tasks' ports are looked up by the route's name. The lists
-        // are passed in reverse order, so that EarlierRouteOf finds the current route that matches an earlier one.
-        HttpRoute WithNewPort(HttpRoute route) => route with
+        // A restored route needs the port of the new tasks; the port of old tasks is looked up by the route's name.
+        // With the two route lists swapped, EarlierRouteOf finds the current route that matches an earlier one.
+        HttpRoute WithNewPort(HttpRoute route)
         {
-            Port = TargetPorts.EarlierRouteOf(route, GatewayOptions.Domains.Of(earlier),
-                GatewayOptions.Domains.Of(spec))?.Port ?? route.Port,
-        };
+            var (oldRoutes, newRoutes) = (GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec));
+            return route with { Port = TargetPorts.EarlierRouteOf(route, oldRoutes, newRoutes)?.Port ?? route.Port };
+        }
     }
 
     /// <summary>Restores the earlier strip-prefix option: its service-wide value and per-route overrides.</summary>

@@ -28,13 +28,9 @@ public static class MinReadyPeriods
     {
         if (state.Service(task.ServiceId) is not { } service || !AppliesTo(service, task.Revision))
             return null;
-        var serving = ServingRevisions.GetValue(state.TasksOf(service.Id), static tasks =>
-        [
-            .. tasks.Values
-                .Where(t => t.Desired <= TaskState.Complete && t.Status is { IsServing: true, AwaitsMinReady: false })
-                .Select(t => t.Revision),
-        ]);
-        var prolongsOutage = serving.Count == 0 || task.StartsAfter is not null; // the old task stops first
+        var serving = ServingRevisions.GetValue(
+            state.TasksOf(service.Id), static tasks => [.. tasks.Values.Where(ServesTraffic).Select(t => t.Revision)]);
+        var prolongsOutage = serving.Count == 0 || task.StartsAfter is not null; // StartsAfter: a stop-first update
         return prolongsOutage || serving.Contains(task.Revision) ? TimeSpan.Zero : LengthOf(service);
     }
 
@@ -43,6 +39,9 @@ public static class MinReadyPeriods
     public static bool UsesFallbacks(StateSnapshot state, Service service) =>
         AppliesTo(service, service.TemplateRevision) && state.Format >= Formats.Version05
         && service.UpdateStatus!.Canary == 0 && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
+
+    private static bool ServesTraffic(ServiceTask task) =>
+        task.Desired <= TaskState.Complete && task.Status is { IsServing: true, AwaitsMinReady: false };
 
     private static TimeSpan LengthOf(Service service)
     {

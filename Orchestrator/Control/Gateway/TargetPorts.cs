@@ -5,10 +5,9 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// Infers the target port of a domain (an HTTP ingress route) that has no <c>=PORT</c>. The port is declared in the
-/// spec, detected by the node from the image or the listening sockets, or cached from earlier tasks. Pure.
-/// </summary>
+/// <summary>Infers the container port for a domain (an HTTP ingress route) that has no <c>=PORT</c>. The port is
+/// declared in the spec, detected by the node from the image or the listening sockets, or cached from earlier tasks.
+/// Port 0 means "not set". Pure.</summary>
 public static class TargetPorts
 {
     /// <summary>Cached per immutable task map, so that a pass over a service's tasks takes linear time.</summary>
@@ -20,8 +19,8 @@ public static class TargetPorts
     /// <summary>The spec does not determine the port, so nodes must detect it.</summary>
     public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
 
-    /// <summary>How nodes use the detected port of a revision's tasks. Observed serves only diagnosis. Reported is used
-    /// for routing. Required also keeps a task of an update from counting as running until its port is known.</summary>
+    /// <summary>Chooses what the detected port of a revision's tasks is used for: only diagnosis (Observed), routing
+    /// (Reported), or routing and readiness (Required: the task is not running until its port is known).</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision)
     {
         if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
@@ -40,12 +39,15 @@ public static class TargetPorts
             : DetectionOf(state.Service(task.ServiceId), task.Revision);
 
     /// <summary>The declared ports that receive requests from the proxy.</summary>
-    public static ImmutableArray<int> AllDeclared(ServiceSpec spec) =>
-        !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec) ? [] :
-        [
-            .. GatewayOptions.Domains.Of(spec).Select(route => route.Port).Append(IsNeeded(spec) ? Declared(spec) : 0)
-                .Concat(HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort)).Where(port => port > 0).Distinct(),
-        ];
+    public static ImmutableArray<int> AllDeclared(ServiceSpec spec)
+    {
+        if (!GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
+            return [];
+        var routePorts = GatewayOptions.Domains.Of(spec).Select(route => route.Port)
+            .Append(IsNeeded(spec) ? Declared(spec) : 0);
+        var httpPorts = HttpOptions.Ports.Of(spec).Select(OptionTypes.ParsePort);
+        return [.. routePorts.Concat(httpPorts).Where(port => port > 0).Distinct()];
+    }
 
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
     public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
@@ -60,7 +62,7 @@ public static class TargetPorts
     (
         from task in state.TasksOf(service.Id).Values
         where task.Revision == service.TemplateRevision && task.Status is { IsServing: true, Detected.Exposed: 0 }
-        let port = Detected(state, task)
+        let port = DetectedPort(state, task)
         where port > 0 && NeedsDetection(service.Spec)
         select new RememberedPort { Revision = task.Revision, Port = port }).FirstOrDefault();
 
@@ -76,16 +78,16 @@ public static class TargetPorts
     public static int Of(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { } service ? Of(state, service, task) : 0;
 
-    /// <inheritdoc cref="Of(StateSnapshot, ServiceTask)"/>
     public static int Of(StateSnapshot state, Service service, ServiceTask task)
     {
         if (!IsNeeded(service.Spec))
             return 0;
         if (task.Revision != service.TemplateRevision)
             return OfOutdatedTask(state, service, task);
-        if (Declared(service.Spec) is > 0 and var declared)
+        var declared = Declared(service.Spec);
+        if (declared > 0)
             return declared;
-        return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : Detected(state, task);
+        return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : DetectedPort(state, task);
     }
 
     /// <summary>The task runs an older revision, whose spec takes precedence over the current one.</summary>
@@ -94,7 +96,7 @@ public static class TargetPorts
         var earlier = ServedSpecs.NewestSpecOf(state, service.Id, task.Revision);
         int[] candidates =
         [
-            Declared(earlier), Detected(state, task), Declared(service.Spec),
+            Declared(earlier), DetectedPort(state, task), Declared(service.Spec),
             .. GatewayOptions.Domains.Of(earlier).Select(route => route.Port),
         ];
         return Array.Find(candidates, candidate => candidate > 0);
@@ -119,10 +121,10 @@ public static class TargetPorts
         {
             if (EarlierRouteOf(route, routes, earlierRoutes) is not { } old)
                 continue;
-            var (port, usesTls) = (old.Port > 0 ? old.Port : earlierInferredPort, UsesTls(earlier, old));
+            var (oldPort, usedTls) = (old.Port > 0 ? old.Port : earlierInferredPort, UsesTls(earlier, old));
             var currentPort = route.Port > 0 ? route.Port : Of(state, service, task);
-            if (port > 0 && (port != currentPort || usesTls != UsesTls(service.Spec, route)))
-                targets.Add(new() { Host = route.Host, Path = route.Path, Port = port, UsesTls = usesTls });
+            if (oldPort > 0 && (oldPort != currentPort || usedTls != UsesTls(service.Spec, route)))
+                targets.Add(new() { Host = route.Host, Path = route.Path, Port = oldPort, UsesTls = usedTls });
         }
         return targets.ToImmutable();
 
@@ -130,11 +132,9 @@ public static class TargetPorts
             RouteOptions.BackendTls.Read(ScopedOptions.LabelsAt(spec, route.Host, route.Path));
     }
 
-    /// <summary>
-    /// Finds the route of the earlier spec whose port the old tasks use for this route. The earlier route with the same
-    /// name is preferred. Next comes the earlier version of another route that now has this route's port. If each spec
-    /// uses only one port, any earlier route matches.
-    /// </summary>
+    /// <summary>Finds the route of the earlier spec whose port the old tasks use for this route. The earlier route with
+    /// the same name is preferred. Next comes the earlier version of another route that now has this route's port. If
+    /// each spec uses only one port, any earlier route matches.</summary>
     /// <returns>null if the route adds a port, on which the old tasks may listen too</returns>
     public static HttpRoute? EarlierRouteOf(
         HttpRoute route, ImmutableArray<HttpRoute> routes, ImmutableArray<HttpRoute> earlier)
@@ -160,10 +160,10 @@ public static class TargetPorts
             ? known.Port
             : 0;
 
-    private static int Detected(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
+    private static int DetectedPort(StateSnapshot state, ServiceTask task) => task.Status.Detected switch
     {
         null => 0,
-        { Exposed: > 0 and var exposed } => exposed,
+        { Exposed: > 0 } detected => detected.Exposed,
         _ => SinglePortOf(ListeningPorts(state, task)) ?? 0,
     };
 

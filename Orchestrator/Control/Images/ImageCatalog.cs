@@ -9,7 +9,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Control.Images;
 
-/// <summary>A pushed image on one node.</summary>
+/// <summary>A node's copy of a pushed image.</summary>
 public sealed record ImageCopy(Node Node, PushedImage Image, ImageName Name)
 {
     public string Tag => PushedReference.TagOf(Name);
@@ -106,14 +106,12 @@ public static class ImageCatalog
         var tags = state.Services.Values.SelectMany(service => service.Spec.Template.AllImages())
             .Select(image => PushedReference.TryParse(image, out var name) ? PushedReference.TagOf(name) : null)
             .OfType<string>().ToHashSet(StringComparer.Ordinal);
-        return tags.Count == 0 ? [] :
-        [
-            .. Copies(state).GroupBy(copy => copy.Tag).Where(copies => tags.Contains(copies.Key))
-                .Select(copies => Latest(state, copies)?.Image.Reference).OfType<string>(),
-        ];
+        if (tags.Count == 0)
+            return [];
+        var copiesByTag = Copies(state).GroupBy(copy => copy.Tag).Where(copies => tags.Contains(copies.Key));
+        return [.. copiesByTag.Select(copies => Latest(state, copies)?.Image.Reference).OfType<string>()];
     }
 
-    /// <summary>The pushed images in the current specs of services.</summary>
     public static IEnumerable<(Service Service, string Image)> CurrentUses(StateSnapshot state) =>
         FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
             .Select(state.Service).OfType<Service>()
@@ -140,6 +138,7 @@ public static class ImageCatalog
         }
     }
 
+    /// <summary>The pushed images that nodes lack for the tasks that they are preparing.</summary>
     public static IEnumerable<(NodeId Node, string Image)> AwaitedByTasks(StateSnapshot state) =>
         FeatureIndex.WithPushedImage(state).Select(revision => revision.ServiceId).Distinct()
             .SelectMany(service => state.TasksOf(service).Values)
@@ -174,7 +173,8 @@ public static class ImageCatalog
         }
     }
 
-    /// <summary>Whether the node has disk pressure or too many pushed images. Each image takes one label.</summary>
+    /// <summary>Whether the node has disk pressure or too many pushed images. A node reports each image in an engine
+    /// label, so the label count is a cheap first check.</summary>
     public static bool NeedsGarbageCollection(Node node)
     {
         var labels = node.Description.EngineLabels;
@@ -205,8 +205,8 @@ public static class ImageCatalog
     /// <returns>null if the node can receive an image of that platform</returns>
     public static string? SkipReason(Node node, ImagePlatform image)
     {
-        var (required, actual) = (new Platform { Os = image.Os, Architecture = image.NodeArchitecture ?? "" },
-            node.Description.Platform);
+        var required = new Platform { Os = image.Os, Architecture = image.NodeArchitecture ?? "" };
+        var actual = node.Description.Platform;
         if (SkipReason(node) is { } reason)
             return reason;
         if (!Platforms.MatchAny([required], actual))

@@ -11,16 +11,16 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 {
     public static PeerSources For(StateSnapshot state, Node target, Service service, string image, DateTimeOffset now)
     {
-        var hasTask = state.TasksOn(target.Id).Values.Any(task => Uses(task) && !task.Status.State.IsTerminal());
+        var hasTask = state.TasksOn(target.Id).Values.Any(task => UsesImage(task) && !task.Status.State.IsTerminal());
         if (!hasTask && !IsVolumeMovingTo(state, target, service, now))
             return new([], "no task of this node needs a copy");
         // A node keeps the image after its task has ended. Revisions record the nodes of deleted tasks.
-        var ofTasks = state.TasksOf(service.Id).Values.Where(FormerNodes.HasHadImage)
-            .Where(task => task.NodeId is not null && Uses(task)).Select(task => task.NodeId!.Value);
-        var ofRevisions = state.RevisionsOf(service.Id)
+        var taskNodes = state.TasksOf(service.Id).Values.Where(FormerNodes.HasHadImage)
+            .Where(task => task.NodeId is not null && UsesImage(task)).Select(task => task.NodeId!.Value);
+        var formerNodes = state.RevisionsOf(service.Id)
             .Where(revision => revision.Spec.Template.AllImages().Contains(image))
             .SelectMany(revision => revision.FormerNodes);
-        var sources = ofTasks.Union(ofRevisions).Where(id => id != target.Id)
+        var sources = taskNodes.Union(formerNodes).Where(id => id != target.Id)
             .Select(id => state.Node(id)).OfType<Node>()
             .Where(node => node.IsReady && ImageCatalog.PeerSkipReason(node) is null
                 && node.Description.Platform == target.Description.Platform)
@@ -32,7 +32,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             sources.FindAll(node => node.Spec.Role == NodeRole.Manager),
             "only workers have it, and a service with host access takes copies only from managers");
 
-        bool Uses(ServiceTask task) =>
+        bool UsesImage(ServiceTask task) =>
             task.ServiceId == service.Id && state.SpecOf(task).Template.AllImages().Contains(image);
     }
 

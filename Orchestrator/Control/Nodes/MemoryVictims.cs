@@ -37,7 +37,7 @@ internal static class MemoryVictims
         // If evicting all candidates would not free enough memory, something else causes the shortage.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;
-        var worst = victims.OrderBy(victim => victim.Level).ThenByDescending(victim => victim.Excess).First();
+        var worst = victims.OrderBy(victim => victim.Priority).ThenByDescending(victim => victim.Excess).First();
         var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
         return StopPermit.Request(gate, [worst.Task], StopCause.MemoryPressure, out _)?.Evict(
             worst.Task,
@@ -60,7 +60,7 @@ internal static class MemoryVictims
             .Min(task => (int?)Priority.Of(context.State, task).Level);
         return tasks.Select(task => AsVictim(context, task)).OfType<Victim>()
             .Where(victim => victim.Excess >= MinExcess
-                && (protectedPriority is null || victim.Level < protectedPriority))
+                && (protectedPriority is null || victim.Priority < protectedPriority))
             .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
     }
 
@@ -73,10 +73,11 @@ internal static class MemoryVictims
             || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
             return null;
         ServiceTask[] group = [task, .. SharedTasks.AllSharersOf(task, state).Where(SharedTasks.IsStaying)];
-        return group.Any(member => member.PinnedNode is not null || LocalData.Has(state, member)) ? null : new Victim(
-            task, Occupant.Of(state, task).Level,
-            group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),
-            group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));
+        if (group.Any(member => member.PinnedNode is not null || LocalData.Has(state, member)))
+            return null;
+        return new Victim(task, Occupant.Of(state, task).Level,
+            Used: group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),
+            Reserved: group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));
     }
 
     /// <summary>Whether the task recently replaced an evicted one. A pruned predecessor counts as evicted.</summary>
@@ -86,8 +87,8 @@ internal static class MemoryVictims
         && (context.Now - (task.RunningSince ?? task.Meta.CreatedAt)).Duration() < Cooldown
         && (context.State.Task(restart.Replaces) is not { } predecessor || MemoryPressure.HasEvicted(predecessor));
 
-    /// <param name="Level">the highest priority among the task and the tasks evicted with it</param>
-    private sealed record Victim(ServiceTask Task, int Level, long Used, long Reserved)
+    /// <param name="Priority">the highest priority among the task and the tasks evicted with it</param>
+    private sealed record Victim(ServiceTask Task, int Priority, long Used, long Reserved)
     {
         public long Excess => Used - Reserved;
     }

@@ -4,115 +4,116 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>A hold reserves a node for a large pending task, so that small tasks cannot starve it by taking the
-/// capacity that finishing jobs free there. It resembles <c>nominatedNodeName</c>, but evicts nothing. Each namespace
-/// is a queue, as in Kueue, and has at most one hold. A <see cref="Claimant"/> is a group of identical unschedulable
-/// tasks.</summary>
+/// <summary>Reserves a node for a large pending task, so that small tasks cannot starve it by taking the capacity that
+/// finishing jobs free there. Such a reservation (a hold) resembles <c>nominatedNodeName</c>, but evicts nothing. Each
+/// namespace is a queue, as in Kueue, and has at most one reservation.</summary>
 internal sealed class NodeHolds
 {
-    private static readonly TimeSpan PendingTimeBeforeHold = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinPendingTime = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan MaxHoldDuration = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan QueueCooldown = TimeSpan.FromMinutes(10);
 
-    /// <summary>The cluster allows one hold per this many nodes, and at least one.</summary>
-    private const int NodesPerHold = 10;
+    /// <summary>The cluster allows one reservation per this many nodes, and at least one.</summary>
+    private const int NodesPerReservation = 10;
 
     private readonly SchedulingRun _schedulingRun;
 
     /// <summary>For each namespace, the task that has its active reservation.</summary>
-    private readonly Dictionary<string, TaskId> _holders = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TaskId> _reservingTasks = new(StringComparer.Ordinal);
 
     private readonly HashSet<string> _inCooldown = new(StringComparer.Ordinal);
-    private readonly List<(Candidate Node, ServiceSpec Spec, TaskGrant? Grant)> _heldNodes = [];
+    private readonly List<(Candidate Node, ServiceSpec Spec, TaskGrant? Grant)> _reservedNodes = [];
     private readonly StateSnapshot _state;
 
     public NodeHolds(StateSnapshot state, SchedulingRun run, ServiceTask[] waiting)
     {
         (_state, _schedulingRun) = (state, run);
         foreach (var task in waiting)
-            if (ExpiredHoldOf(task) is { } expired)
+            if (ExpiredReservationOf(task) is { } expired)
             {
                 _inCooldown.Add(state.SpecOf(task).Namespace);
                 run.Nominate(task.Id, expired);
-                run.WakeAt(expired.At + MaxHoldDuration + QueueCooldown);
+                run.WakeAt(expired.At + MaxDuration + QueueCooldown);
             }
-            else if (task.Nomination is { IsHold: true } hold && (run.Now - hold.At).Duration() < MaxHoldDuration)
-                _holders.TryAdd(state.SpecOf(task).Namespace, task.Id);
+            else if (task.Nomination is { IsHold: true } active && (run.Now - active.At).Duration() < MaxDuration)
+                _reservingTasks.TryAdd(state.SpecOf(task).Namespace, task.Id);
     }
 
     public bool IsHolding(ServiceTask task) => task.Nomination is { IsHold: true }
-        && _holders.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
+        && _reservingTasks.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
 
-    /// <summary>An expired hold stays on its task during the cooldown, so that a new leader also enforces it.</summary>
-    private Nomination? ExpiredHoldOf(ServiceTask task)
+    /// <summary>An expired reservation stays on its task during the cooldown, so a new leader sees it too.</summary>
+    private Nomination? ExpiredReservationOf(ServiceTask task)
     {
-        if (task.Nomination is not { IsHold: true } hold)
+        if (task.Nomination is not { IsHold: true } reservation)
             return null;
-        var age = _schedulingRun.Now - hold.At;
-        return age >= MaxHoldDuration && age < MaxHoldDuration + QueueCooldown ? hold : null;
+        var age = _schedulingRun.Now - reservation.At;
+        return age >= MaxDuration && age < MaxDuration + QueueCooldown ? reservation : null;
     }
 
     public void Release(ServiceTask task)
     {
         if (IsHolding(task))
-            _holders.Remove(_state.SpecOf(task).Namespace);
+            _reservingTasks.Remove(_state.SpecOf(task).Namespace);
     }
 
-    /// <summary>Starts or renews the task's hold, and reserves the capacity for this scheduling run.</summary>
+    /// <summary>Starts or renews the task's reservation, and claims the capacity in this scheduling run.</summary>
+    /// <param name="claimant">the group of identical unschedulable tasks to which the task belongs</param>
     public Nomination? TryHold(Claimant claimant, ServiceTask task)
     {
         var ns = claimant.Group.Request.Spec.Namespace;
         var existing = IsHolding(task) ? task.Nomination : null;
         Release(task);
-        if (claimant.Demand.IsEmpty || (existing is null && !MayStartHold(claimant, ns)))
+        if (claimant.Demand.IsEmpty || (existing is null && !MayReserve(claimant, ns)))
             return null;
-        var node = (existing is null ? null : HeldNodeIfUsable(claimant, existing)) ?? ChooseNode(claimant);
+        var node = (existing is null ? null : ReservedNodeIfUsable(claimant, existing)) ?? ChooseNode(claimant);
         if (node is null)
             return null;
         var remaining = UsageAfterJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, remaining, skipped: 0, shared: []);
         _schedulingRun.Preemptions.Claim(claimant.Preemptor, node, remaining);
-        _heldNodes.Add((node, claimant.Group.Request.Spec, grant));
-        _holders.Add(ns, task.Id);
-        var hold = new Nomination { Node = node.Node.Id, At = existing?.At ?? _schedulingRun.Now, IsHold = true };
-        _schedulingRun.WakeAt(hold.At + MaxHoldDuration);
-        return hold;
+        _reservedNodes.Add((node, claimant.Group.Request.Spec, grant));
+        _reservingTasks.Add(ns, task.Id);
+        var since = existing?.At ?? _schedulingRun.Now;
+        var reservation = new Nomination { Node = node.Node.Id, At = since, IsHold = true };
+        _schedulingRun.WakeAt(reservation.At + MaxDuration);
+        return reservation;
     }
 
-    public bool IsHeld(Candidate node) => _heldNodes.Exists(held => held.Node == node);
+    public bool IsHeld(Candidate node) => _reservedNodes.Exists(reserved => reserved.Node == node);
 
     /// <summary>Whether one of the pending tasks would fit on a reserved node without the reservation.</summary>
-    public bool Blocks(Claimant claimant) => _heldNodes.Exists(held => claimant.LacksOnlyResources(held.Node)
-        && Preemptions.FitsWith(held.Node.Usage.With(held.Spec, held.Grant, -1), claimant.Group, held.Node));
+    public bool Blocks(Claimant claimant) => _reservedNodes.Exists(item => claimant.LacksOnlyResources(item.Node)
+        && Preemptions.FitsWith(item.Node.Usage.With(item.Spec, item.Grant, sign: -1), claimant.Group, item.Node));
 
-    private bool MayStartHold(Claimant claimant, string ns)
+    private bool MayReserve(Claimant claimant, string ns)
     {
-        if (_inCooldown.Contains(ns) || _holders.ContainsKey(ns))
+        if (_inCooldown.Contains(ns) || _reservingTasks.ContainsKey(ns))
             return false;
-        return _holders.Count < Math.Max(1, _schedulingRun.Table.Count / NodesPerHold)
-            && _schedulingRun.IsDue(claimant.Since + PendingTimeBeforeHold);
+        return _reservingTasks.Count < Math.Max(1, _schedulingRun.Table.Count / NodesPerReservation)
+            && _schedulingRun.IsDue(claimant.Since + MinPendingTime);
     }
 
-    private Candidate? HeldNodeIfUsable(Claimant claimant, Nomination hold) =>
-        _schedulingRun.Table.Find(hold.Node.Value) is { } node && claimant.LacksOnlyResources(node)
+    private Candidate? ReservedNodeIfUsable(Claimant claimant, Nomination reservation) =>
+        _schedulingRun.Table.Find(reservation.Node.Value) is { } node && claimant.LacksOnlyResources(node)
         && UsageAfterJobs(claimant, node) is not null ? node : null;
 
     /// <summary>Among the nodes whose resources are taken by other tasks, the one with the least shortage.</summary>
     private Candidate? ChooseNode(Claimant claimant)
     {
         var best = claimant
-            .NodesToSearch(_schedulingRun.Table, _schedulingRun.Now, PendingTimeBeforeHold, out var isPartial)
-            .Where(node => UsageAfterJobs(claimant, node) is not null && NeedsHold(claimant, node))
+            .NodesToSearch(_schedulingRun.Table, _schedulingRun.Now, MinPendingTime, out var isPartial)
+            .Where(node => UsageAfterJobs(claimant, node) is not null && NeedsReservation(claimant, node))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.TieBreaker));
         if (best is null && isPartial)
-            _schedulingRun.WakeAt(_schedulingRun.Now + PendingTimeBeforeHold);
+            _schedulingRun.WakeAt(_schedulingRun.Now + MinPendingTime);
         return best;
     }
 
-    /// <summary>No hold is needed if the end of any single job would free enough for the task.</summary>
-    private bool NeedsHold(Claimant claimant, Candidate node) => JobsOn(node).Any(job =>
+    /// <summary>No reservation is needed if the end of any single job would free enough for the task.</summary>
+    private bool NeedsReservation(Claimant claimant, Candidate node) => JobsOn(node).Any(job =>
         !Demand.Of(job.Spec).IsEmpty && !Preemptions.FitsWith(job.SubtractFrom(node.Usage), claimant.Group, node));
 
     /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
@@ -122,7 +123,7 @@ internal sealed class NodeHolds
         return Preemptions.FitsWith(remaining, claimant.Group, node) ? remaining : null;
     }
 
-    private IEnumerable<Occupant> JobsOn(Candidate node) =>
+    private IEnumerable<Occupant> JobsOn(Candidate node) => // only a job's task has a run number
         _schedulingRun.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);
 
     /// <summary>The missing fraction of the scarcest resource that the task requests.</summary>

@@ -4,17 +4,15 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>
-/// Reserves capacity for a <see cref="Claimant"/>, a group of identical pending tasks that fit on no node. As in Kueue,
-/// a queue is a namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by preempting
-/// other queues' tasks. A task is nominated for its reserved node, as with a pod's <c>nominatedNodeName</c>.
-/// </summary>
+/// <summary>Reserves capacity for a <see cref="Claimant"/>: a group of identical pending tasks that fit on no node. As
+/// in Kueue, a queue is a namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by
+/// preempting other queues' tasks. A task is nominated for its node, as with <c>nominatedNodeName</c>.</summary>
 internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeHolds holds)
 {
     /// <summary>The wait before reclaiming. It lets short tasks finish, and slows cascading preemptions.</summary>
     public static readonly TimeSpan ReclaimDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>A search for victims covers a limited number of nodes, and moves on to others after this.</summary>
+    /// <summary>A search for victims covers a limited set of nodes. After this period, it covers the next.</summary>
     public static readonly TimeSpan SearchPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The maximum number of one queue's tasks that wait for their victims to stop.</summary>
@@ -51,11 +49,11 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
 
     private bool TryReserveNode(Claimant claimant, BlockedTasks blocked, int taskIndex)
     {
-        if (holds.TryHold(claimant, blocked.Tasks[taskIndex]) is not { } hold)
+        if (holds.TryHold(claimant, blocked.Tasks[taskIndex]) is not { } reservation)
             return false;
-        run.Nominate(blocked.Tasks[taskIndex].Id, hold);
+        run.Nominate(blocked.Tasks[taskIndex].Id, reservation);
         ChargeToQueue(claimant, blocked.Indexes[taskIndex],
-            $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
+            $"holding node {state.Node(reservation.Node)!.Description.Hostname} until enough of its jobs have ended");
         return true;
     }
 
@@ -101,7 +99,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (isPartial)
             nodes.InsertRange(
                 0, _nodesWithVictims.Select(index => run.Table[index]).Where(claimant.LacksOnlyResources));
-        nodes.RemoveAll(holds.IsHeld); // the victims would also have to make room for the task that holds the node
+        nodes.RemoveAll(holds.IsHeld); // victims there would also have to make room for the task that reserved the node
         var plan = _planner.Plan(claimant, nodes, minShare);
         if (plan is null && isPartial)
             run.WakeAt(run.Now + SearchPeriod);
@@ -109,16 +107,21 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     }
 
     /// <summary>Whether the task replaces one that rebalancing moves. That does not justify a preemption.</summary>
-    private bool IsRebalancingMove(ServiceTask task) => task.Restart is { } restart && state.Task(restart.Replaces)
-        is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
+    private bool IsRebalancingMove(ServiceTask task) => task.Restart is { } restart
+        && state.Task(restart.Replaces) is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
 
     /// <summary>Whether the task should wait for the capacity of the task that it replaces, which is stopping and not
     /// overdue. The search for victims may miss that task's node: the search skips some nodes, and a host port, replica
     /// limit or anti-affinity rule may exclude the node until the old task has stopped.</summary>
-    private bool AwaitsPredecessor(ServiceTask task) => task.Restart is { } restart
-        && state.Task(restart.Replaces) is { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete } old
-        && old.Status.State.HoldsResources() && state.Node(node)?.IsSchedulable == true
-        && !run.IsDue(run.Now - Occupant.Of(state, old).Overdue(state, run.Now)); // the deadline of its stop
+    private bool AwaitsPredecessor(ServiceTask task)
+    {
+        var old = task.Restart is { } restart ? state.Task(restart.Replaces) : null;
+        if (old is not { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete }
+            || !old.Status.State.HoldsResources() || state.Node(node)?.IsSchedulable != true)
+            return false;
+        var stopDeadline = run.Now - Occupant.Of(state, old).Overdue(state, run.Now);
+        return !run.IsDue(stopDeadline);
+    }
 
     /// <returns>the number of tasks for which capacity was reserved</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int firstIndex)

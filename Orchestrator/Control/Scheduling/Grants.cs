@@ -8,7 +8,7 @@ internal static class Grants
     /// <summary>Linux's ephemeral port range.</summary>
     private const uint FirstEphemeral = 32_768, LastEphemeral = 60_999;
 
-    /// <summary>The host port ranges, sorted by end so that ranges with fewer alternatives choose first.</summary>
+    /// <summary>The host port ranges to pick from. Sorted by end, so ranges with fewer choices go first.</summary>
     /// <param name="assignsPorts">gives an unspecified port the ephemeral range; otherwise the engine picks it</param>
     public static IEnumerable<PortConfig> RangesOf(EndpointSpec endpoint, bool assignsPorts) => endpoint.Ports
         .Where(port => port.Mode == PublishMode.Host)
@@ -67,7 +67,7 @@ internal static class Grants
         ports = [];
         foreach (var range in group.Request.PortRanges)
         {
-            var free = FreeIn(range, group, node, usage, ports);
+            var free = FreePortsIn(range, group, node, usage, ports);
             if (!free.Any())
                 return false;
             var number = skipped == 0 ? free.First() : free.ElementAt(skipped % free.Count());
@@ -76,7 +76,7 @@ internal static class Grants
         return true;
     }
 
-    private static IEnumerable<uint> FreeIn(
+    private static IEnumerable<uint> FreePortsIn(
         PortConfig range, GroupNodes group, Node node, NodeUsage usage, ImmutableArray<PortConfig> chosen)
     {
         for (var number = range.Published; number <= range.PublishedEnd; number++)

@@ -33,15 +33,15 @@ internal static class Reaper
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToLookup(task => task.Desired <= TaskState.Complete);
         var (active, past) = (newestFirst[true], newestFirst[false]);
         // Keep the newest past task, then failed ones: they are more informative than tasks that were only replaced.
-        var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
-        foreach (var old in bestFirst.Skip(limit - active.Count()))
+        var mostUsefulFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
+        foreach (var old in mostUsefulFirst.Skip(limit - active.Count()))
             if (IsHistory(old) && !IsStillNeeded(plan, old, active)
                 && !PeerOutages.IsLastWorkingTask(plan.State, old, slot))
                 plan.Delete(old);
     }
 
-    /// <summary>An unplaced replacement refers to the old task to take over its reserved resources, or to return to its
-    /// node despite a drain (<see cref="VolumeDrains.MayPlaceOn"/>) or memory pressure.</summary>
+    /// <summary>Whether an unscheduled replacement needs the old task: to inherit its reserved resources, or to return
+    /// to its node despite a drain (<see cref="VolumeDrains.MayPlaceOn"/>) or memory pressure.</summary>
     private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> active) =>
         active.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (active.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)

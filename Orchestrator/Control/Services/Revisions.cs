@@ -11,20 +11,17 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Maintains a service's revision history. Every change of the spec adds a revision. The template revision is the one
-/// that up-to-date tasks run, like a Deployment's current ReplicaSet. A manual rollback returns to
+/// <summary>Maintains a service's revision history. Every change of the spec adds a revision. The template revision is
+/// the one that up-to-date tasks run, like a Deployment's current ReplicaSet. A manual rollback returns to
 /// <see cref="Service.PreviousRevision"/>, and the rollback of a failed update to <see cref="UpdateStatus.From"/>.
-/// Checks of <see cref="Formats"/> leave a field unset until all managers are new enough to store it.
-/// </summary>
+/// Checks of <see cref="Formats"/> leave a field unset until all managers are new enough to store it.</summary>
 public static class Revisions
 {
     public const string InProgress = "update in progress";
 
     public const string RollbackRequested = ReleasedTexts.RollbackRequested;
 
-    /// <summary>The number of newest revisions kept even if no task uses them.</summary>
-    private const int KeptRevisions = 10;
+    private const int MinKeptRevisions = 10;
 
     public static ImmutableArray<Change> First(StateSnapshot state, Service service)
     {
@@ -59,14 +56,14 @@ public static class Revisions
         var template = equivalent?.Number ?? revision.Number;
         var continuesUpdate = ContinuesUpdate(old, next, template, isDeployment);
         var continuedStatus = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        var keepsPrevious = continuesUpdate || KeepsRollbackTarget(state, old, template, updateState);
-        var previousAuth = keepsPrevious ? old.PreviousRegistryAuth : old.RegistryAuth;
+        var keepsPreviousRevision = continuesUpdate || KeepsRollbackTarget(state, old, template, updateState);
+        var previousAuth = keepsPreviousRevision ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
             Meta = old.Meta.Touched(now),
             Revision = revision.Number,
             TemplateRevision = template,
-            PreviousRevision = keepsPrevious ? old.PreviousRevision : old.Revision,
+            PreviousRevision = keepsPreviousRevision ? old.PreviousRevision : old.Revision,
             PreviousRegistryAuth = state.Format < Formats.Images ? "" : previousAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
@@ -118,15 +115,15 @@ public static class Revisions
     public static IEnumerable<Change> PruneHistory(ReconcileContext context, Service service)
     {
         var stored = context.State.RevisionsOf(service.Id).ToArray();
-        if (stored.Length <= KeptRevisions)
+        if (stored.Length <= MinKeptRevisions)
             return [];
         var used = context.State.TasksOf(service.Id).Values.Select(task => task.Revision)
             .Concat([service.Revision, service.TemplateRevision, service.PreviousRevision ?? 0])
             .Append(service.UpdateStatus?.From ?? 0)
             .Concat(service.Job?.Runs.Select(run => run.Template) ?? [])
             .ToHashSet();
-        return Delete(
-            context.State, [.. stored.SkipLast(KeptRevisions).Where(revision => !used.Contains(revision.Number))]);
+        var unused = stored.SkipLast(MinKeptRevisions).Where(revision => !used.Contains(revision.Number));
+        return Delete(context.State, [.. unused]);
     }
 
     /// <summary>Deletes the revisions, and the secret and config versions that only they referenced.</summary>
@@ -167,10 +164,9 @@ public static class Revisions
         ];
     }
 
-    /// <summary>
-    /// The spec that a requested rollback restores: the whole previous spec if it directly precedes the current one.
-    /// Otherwise only its task settings, so that later replica counts and labels are kept. Null if there is none.
-    /// </summary>
+    /// <summary>The spec that a requested rollback restores; null if there is none. It is the whole previous spec if
+    /// that directly precedes the current one. Otherwise only the task settings are restored, so that later replica
+    /// counts and labels are kept.</summary>
     public static ServiceSpec? PreviousSpec(StateSnapshot state, Service service)
     {
         if (service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before)
@@ -192,13 +188,13 @@ public static class Revisions
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
         && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
 
-    private static ServiceSpec WithTaskSettings(ServiceSpec tasks, ServiceSpec rest) => rest with
+    private static ServiceSpec WithTaskSettings(ServiceSpec earlier, ServiceSpec current) => current with
     {
-        Template = tasks.Template,
-        Endpoint = tasks.Endpoint,
-        Labels = rest.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
-            .Concat(tasks.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
-            .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(rest, tasks)),
+        Template = earlier.Template,
+        Endpoint = earlier.Endpoint,
+        Labels = current.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
+            .Concat(earlier.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
+            .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(current, earlier)),
     };
 
     /// <summary>Merges both specs' pull secrets, newer first: the earlier images may need the earlier ones.</summary>
@@ -232,10 +228,10 @@ public static class Revisions
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         var repeatsRollback = template == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
-        var keepsFrom = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
+        var keepsRollbackTarget = updateState == UpdateState.Updating ? isUnfinished : repeatsRollback;
         return status with
         {
-            From = (keepsFrom ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
+            From = (keepsRollbackTarget ? service.UpdateStatus!.From : null) ?? service.TemplateRevision,
             Slots = CountOutdatedSlots(state, service, template),
         };
     }

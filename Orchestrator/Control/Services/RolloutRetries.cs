@@ -3,15 +3,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>During the update of a Kubernetes workload, retries a failed task until the update's deadline. No other
-/// slot is updated meanwhile. Each retry inherits the slot's <see cref="RestartRecord.UpdateFailedAt"/>.</summary>
-/// <param name="startedAt">the start of the update</param>
+/// replica (slot) is updated meanwhile. Each retry inherits <see cref="RestartRecord.UpdateFailedAt"/>.</summary>
 /// <param name="minReadyTime">how long a task must be ready to count as stable, like <c>minReadySeconds</c></param>
-internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset startedAt, TimeSpan minReadyTime)
+internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOffset updateStart, TimeSpan minReadyTime)
 {
     private bool? _isRetrying;
     private bool? _hasStableTask;
 
-    /// <summary>A slot has failed and has not recovered yet.</summary>
     public bool IsRetrying =>
         _isRetrying ??= plan.Active.Any(task => FirstFailure(task) is not null && !IsStable(task));
 
@@ -32,13 +30,13 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
     {
         if (!IsUpdated(task))
             return null;
-        if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= startedAt)
+        if (task.Restart?.UpdateFailedAt is { } earlier && earlier >= updateStart)
             return earlier;
         // A task that restarts in place has no end time, so its start within this update is used instead.
         if (task.Status.Restarts > 0)
         {
             var started = task.RunningSince ?? task.Meta.CreatedAt;
-            return started > startedAt ? started : startedAt;
+            return started > updateStart ? started : updateStart;
         }
         return TaskEnds.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
     }

@@ -70,7 +70,7 @@ public static class StartGate
         return null;
     }
 
-    /// <summary>False for a stuck or crash-looping task. Its dependents do not wait, as they may work alone.</summary>
+    /// <summary>False for a stuck or crash-looping task: dependents do not wait, as they may work without it.</summary>
     private static bool IsAboutToServe(StateSnapshot state, ServiceTask task)
     {
         if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
@@ -80,7 +80,8 @@ public static class StartGate
         return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
     }
 
-    /// <summary>Always false for jobs and migrations. Checks the state too: version 0.1 stored no start time.</summary>
+    /// <summary>Always false for jobs and migrations, which wait for their dependencies before every run. A running
+    /// task counts even without a start time, which version 0.1 did not store.</summary>
     private static bool HasRunBefore(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)

@@ -4,11 +4,10 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>Decides when a service that keeps crashing fails its deployment. Many programs crash until their database
-/// accepts connections, so a crash loop counts only if its last run began after the other services were ready.
-/// Pure.</summary>
+/// is up, so a crash loop counts only if its last run began after the other services were ready. Pure.</summary>
 /// <param name="services">all services that the deployment waits for</param>
-/// <param name="since">the start of the deployment</param>
-internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset since)
+internal sealed class CrashLoops(
+    ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset deploymentStart)
 {
     /// <summary>A program without a health check counts as running while it still initializes its data.</summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
@@ -28,9 +27,9 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
             ? $"a task has crashed, and has not recovered yet{error}"
             : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
         if (WorkloadUpdates.AppliesTo(spec) || task.Status.Restarts > 0)
-            return StatusByDeadline(task, since + ServiceOptions.UpdateDeadline.Of(spec), reason);
+            return StatusByDeadline(task, deploymentStart + ServiceOptions.UpdateDeadline.Of(spec), reason);
         var lastRunStart = crashedTask?.Restart?.NotBefore ?? task.Meta.CreatedAt;
-        var isLoop = CrashesOf(task) >= Restarts.CrashLoop && lastRunStart >= since
+        var isLoop = CrashesOf(task) >= Restarts.CrashLoop && lastRunStart >= deploymentStart
             && !services.Any(other => other != rollout && ReadyAt(other, spec) > lastRunStart);
         return new(isLoop ? RolloutStage.Failed : RolloutStage.Pending, reason);
     }
@@ -43,7 +42,7 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
 
     private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
 
-    /// <summary>Such a job fails on its own after the configured number of attempts.</summary>
+    /// <summary>A job with a retry limit fails by itself once it has used up its attempts.</summary>
     private static bool HasRetryLimit(ServiceSpec spec) => spec.Mode.IsJob
         && (ServiceOptions.BackoffLimit.Of(spec) is not null || spec.Template.Restart?.MaxAttempts > 0);
 
@@ -57,13 +56,13 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
         var runsOnce = OneShots.IsOneShot(context.State, other.Service);
         var isDependency = ServiceOptions.DependsOn.Of(crashing)
             .Contains(new(other.Service.Spec.Name, StartCondition.Started));
-        return other.Tasks.Where(task => task is { MayStart: true, NodeId: not null } && !other.IsRecovering(task))
-            .Max(task => task.Status switch
-            {
-                _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,
-                { State: TaskState.Running } when !runsOnce =>
-                    task.RunningSince + (isDependency ? DependencyWarmUp : WarmUp),
-                _ => DateTimeOffset.MaxValue,
-            });
+        var warmUp = isDependency ? DependencyWarmUp : WarmUp;
+        var tasks = other.Tasks.Where(t => t is { MayStart: true, NodeId: not null } && !other.IsRecovering(t));
+        return tasks.Max(task => task.Status switch
+        {
+            _ when task.Status.State.IsTerminal() => task.Meta.UpdatedAt,
+            { State: TaskState.Running } when !runsOnce => task.RunningSince + warmUp,
+            _ => DateTimeOffset.MaxValue,
+        });
     }
 }

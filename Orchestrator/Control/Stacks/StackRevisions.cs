@@ -19,7 +19,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public IReadOnlyList<StackRevision> All => field ??=
     [
         .. state.All(StoredKinds.StackRevisions).StartingWith(StackRevision.PrefixOf(state.Scope!, stack))
-            .Select(row => row.Value),
+            .Select(pair => pair.Value),
     ];
 
     public StackRevision? Newest => All.Count == 0 ? null : All[^1];
@@ -31,13 +31,13 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     public StackRevision? LastSucceeded => All.LastOrDefault(rev => rev.HasSucceeded && !HasFailed(rev));
 
-    /// <summary>The default target of a rollback; null if there is none.</summary>
+    /// <summary>The number of the revision to which a rollback returns by default; null if there is none.</summary>
     public ulong? DefaultRollbackTarget
     {
         get
         {
             // Repeating the command continues an unfinished rollback, instead of undoing it.
-            if (Newest is { RollbackTo: { } target } and ({ IsOpen: true } or { Deployment.WasReady: false }))
+            if (Newest is { RollbackTo: { } target } last && (last.IsOpen || last.Deployment is { WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
             return (earlier.FindLast(IsKnownGood) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
@@ -55,7 +55,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
-    /// <summary>Ignores removed secrets and configs, because a deployment prunes them after it is recorded.</summary>
+    /// <summary>Compares the services, service names, backup policies, secrets and configs of two revisions. A removed
+    /// secret or config is no difference, because a deployment prunes those after it is recorded.</summary>
     public static bool HaveSameObjects(StackRevision recorded, StackRevision current)
     {
         var files = recorded.Files.ToDictionary(file => file.Id);
@@ -78,20 +79,20 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return state.Format < Formats.Version05 ? current : DeployedImages.Record(current, LastClosed, All);
     }
 
-    /// <summary>The closed revisions, plus a new one if the current state differs from the last of them.</summary>
+    /// <summary>The history without its open revision, plus a revision for any changes not yet recorded.</summary>
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
-        var next = All.Where(rev => !rev.IsOpen).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
+        var history = All.Where(rev => !rev.IsOpen).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
         if (!DiffersFromCurrent(LastClosed))
-            return next;
+            return history;
         var current = Record(Open ?? new StackRevision
         {
-            Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(next),
+            Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(history),
             IsExternal = true,
         });
         var wasInterrupted = Open is { RollbackTo: null }; // a deployment that its client never finished
-        next.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
-        return next;
+        history.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
+        return history;
 
         bool IsFailedOrStuck(StackRevision rev) =>
             HasFailed(rev) || (IsOutcomeInferred(rev) && Untracked.HasStuckUpdate(rev, now));
@@ -105,8 +106,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     {
         if (Open is not null && Open.RollbackTo == request.RollbackTo)
             return [];
-        var next = WithCurrentState(request.Meta.CreatedAt);
-        return Store([.. next, request with { Number = NumberAfter(next), IsOpen = true }]);
+        var history = WithCurrentState(request.Meta.CreatedAt);
+        return Store([.. history, request with { Number = NumberAfter(history), IsOpen = true }]);
     }
 
     /// <summary>Closes the revision after the client's last change. Without changes, no revision is stored.</summary>
@@ -116,13 +117,13 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         // The rollback's revision is no longer open, because another command has begun since.
         if (request.RollbackTo is not null && Open?.RollbackTo != request.RollbackTo)
             return [];
-        var next = All.Where(rev => !rev.IsOpen).ToList();
-        var current = Record(Open ?? request with { Number = NumberAfter(next) });
+        var history = All.Where(rev => !rev.IsOpen).ToList();
+        var current = Record(Open ?? request with { Number = NumberAfter(history) });
         if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, current))
-            next.Add(WithDeploymentRecord(current));
-        else if (next.Count > 0 && IsRetry(next[^1]))
-            next[^1] = WithDeploymentRecord(next[^1] with { HasFailed = false, Services = current.Services });
-        return Store(next);
+            history.Add(WithDeploymentRecord(current));
+        else if (history.Count > 0 && IsRetry(history[^1]))
+            history[^1] = WithDeploymentRecord(history[^1] with { HasFailed = false, Services = current.Services });
+        return Store(history);
 
         // The same specs were applied again after an unsuccessful attempt, so its revision is reused.
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
@@ -132,13 +133,13 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
-                revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
+                revision, history.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
     }
 
     /// <summary>The changes that replace the stored history with these revisions, minus the expired ones.</summary>
-    public IEnumerable<Change> Store(List<StackRevision> next)
+    public IEnumerable<Change> Store(List<StackRevision> history)
     {
-        var kept = WithoutExpired(next);
+        var kept = WithoutExpired(history);
         List<Change> changes = [];
         foreach (var revision in kept)
             if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)
@@ -152,14 +153,15 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <summary>Possible rollback targets and running deployments are kept, however many deployments fail.</summary>
     private List<StackRevision> WithoutExpired(List<StackRevision> revisions)
     {
-        ulong?[] targets =
+        ulong?[] rollbackTargets =
         [
             revisions.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
             revisions.SkipLast(1).LastOrDefault(IsKnownGood)?.Number,
             revisions.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
         var expired = revisions.Where(rev => !rev.IsOpen).SkipLast(MaxKept)
-            .Where(rev => !targets.Contains(rev.Number) && rev is not { IsExternal: false, Deployment.IsActive: true });
+            .Where(rev => !rollbackTargets.Contains(rev.Number))
+            .Where(rev => rev is not { IsExternal: false, Deployment.IsActive: true });
         return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
     }
 
@@ -185,20 +187,21 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     private StackRevision? LastDeploymentOf(string service, ulong before) =>
         All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(service) == true);
 
-    /// <summary>Compares with the stack, ignoring pending prunes, automatic rollbacks and expired jobs.</summary>
+    /// <summary>Whether the stack has changed since the revision was recorded. Pending prunes, automatic rollbacks and
+    /// the removal of expired jobs do not count.</summary>
     private bool DiffersFromCurrent(StackRevision? recorded)
     {
         recorded ??= new() { Stack = stack };
         var current = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
-        var ignored = recorded.Services.Where(IsExpiredOrRolledBack).Select(rev => rev.Spec.Name)
+        var ignored = recorded.Services.Where(IsExpiredOrRolledBack).Select(service => service.Spec.Name)
             .ToHashSet(StringComparer.Ordinal);
         return !HaveSameObjects(WithoutIgnored(recorded), WithoutIgnored(current));
 
         StackRevision WithoutIgnored(StackRevision revision) =>
-            revision with { Services = revision.Services.RemoveAll(rev => ignored.Contains(rev.Spec.Name)) };
+            revision with { Services = revision.Services.RemoveAll(service => ignored.Contains(service.Spec.Name)) };
 
-        bool IsExpiredOrRolledBack(RecordedService rev) => state.ServiceNamed(rev.Spec.Name) is null
-            ? ServiceOptions.TimeToLive.IsSet(rev.Spec)
-            : Untracked.WasRolledBack(rev);
+        bool IsExpiredOrRolledBack(RecordedService service) => state.ServiceNamed(service.Spec.Name) is null
+            ? ServiceOptions.TimeToLive.IsSet(service.Spec)
+            : Untracked.WasRolledBack(service);
     }
 }

@@ -24,14 +24,13 @@ internal enum RouteConflictKind
 /// <param name="Other">a service, or a standalone container that publishes a port</param>
 internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, IStoreObject Other);
 
-/// <summary>
-/// Finds services by their HTTP ingress routes (host and path) and by those routes' secrets, and detects conflicts. The
-/// API checks first, for the error message. The state machine checks again, so that only one concurrent write succeeds.
-/// </summary>
-/// <param name="claims">the store's secondary index, with keys like <c>route/example.com/www/PATH#SERVICE</c>. It
+/// <summary>Finds services by their HTTP ingress routes (host and path) and by those routes' secrets, and detects
+/// conflicts. The API checks for conflicts first, to give a good error message. The Raft state machine checks again, so
+/// that only one of two concurrent writes succeeds.</summary>
+/// <param name="index">the store's secondary index, with keys like <c>route/example.com/www/PATH#SERVICE</c>. It
 /// allows duplicate routes, because versions before 0.3 stored them unchecked, and such a state must still load</param>
-/// <param name="find">looks an object up in the whole state</param>
-public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
+/// <param name="findObject">looks up an object by table and key, in any namespace</param>
+public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, IStoreObject?> findObject)
 {
     private const string Routes = "route/";
 
@@ -43,6 +42,7 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
     /// <summary>The index key prefix of the services whose domains use the secret.</summary>
     public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
 
+    /// <summary>The service's keys in the index: those of its fixed TCP ports and of its routes.</summary>
     public static IEnumerable<string> ClaimsOf(Service service)
     {
         if (service.Spec.Endpoint is not null)
@@ -72,8 +72,8 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
 
     /// <summary>Services and standalone containers that publish a gateway port, which rules out domains.</summary>
     public IEnumerable<IStoreObject> PublishersOf(GatewayPlacement gateway) =>
-        GatewayPorts.PrefixesOf(gateway).SelectMany(prefix => claims.StartingWith(prefix))
-            .Select(claim => find(Table.Services, claim.Value) ?? find(Table.Standalones, claim.Value)!)
+        GatewayPorts.PrefixesOf(gateway).SelectMany(prefix => index.StartingWith(prefix))
+            .Select(pair => findObject(Table.Services, pair.Value) ?? findObject(Table.Standalones, pair.Value)!)
             .Where(publisher => GatewayPorts.CollisionOf(publisher, gateway) > 0);
 
     /// <param name="service">as it is to be stored; its stored version is ignored</param>
@@ -115,8 +115,8 @@ public sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, ISt
         ? Owners(DomainName.IsWildcard(host) ? ParentPrefix(host) : $"{ParentPrefix(host)}*/", service)
         : [];
 
-    private IEnumerable<Service> Owners(string prefix, Service? except = null) => claims.StartingWith(prefix)
-        .Where(claim => claim.Value != except?.Key).Select(claim => (Service)find(Table.Services, claim.Value)!);
+    private IEnumerable<Service> Owners(string prefix, Service? except = null) => index.StartingWith(prefix)
+        .Where(pair => pair.Value != except?.Key).Select(pair => (Service)findObject(Table.Services, pair.Value)!);
 
     private static bool Differs(ServiceOption option, Service old, Service service) =>
         option.TextIn(old.Spec) != option.TextIn(service.Spec);

@@ -105,9 +105,9 @@ public static class AutoscaleSyntax
     private static ScalingRules ParseRules(ILookup<string, string> fields, string direction, ScalingRules defaults)
     {
         var (window, rate, select) = ($"{direction}-window", $"{direction}-rate", $"{direction}-select");
-        var tolerances = fields[$"{direction}-tolerance"].Concat(fields["tolerance"]).Select(Tolerance).ToArray();
+        var tolerances = fields[$"{direction}-tolerance"].Concat(fields["tolerance"]).Select(ParseTolerance).ToArray();
         return new(
-            fields[window].FirstOrDefault() is { } text ? Window(window, text) : defaults.Window,
+            fields[window].FirstOrDefault() is { } text ? ParseWindow(window, text) : defaults.Window,
             fields.Contains(rate) ? [.. fields[rate].Select(value => ParseRate(rate, value))] : defaults.Rates)
         {
             Select = fields[select].FirstOrDefault() switch
@@ -121,12 +121,12 @@ public static class AutoscaleSyntax
         };
     }
 
-    private static TimeSpan Window(string key, string text) =>
+    private static TimeSpan ParseWindow(string key, string text) =>
         DurationSyntax.TryParse(text, out var time) && time.TotalHours is >= 0 and <= 1
             ? time
             : throw Expected($"{key} to be a duration up to 1h, such as 90s");
 
-    private static double Tolerance(string text)
+    private static double ParseTolerance(string text)
     {
         var percent = text.EndsWith('%') ? ParseNumber(text[..^1]) : double.NaN;
         return percent < 100 ? percent / 100 : throw Expected("a tolerance to be a percentage below 100, such as 10%");

@@ -4,6 +4,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
+/// <summary>Parses and classifies the host names of ingress routes.</summary>
 public static class DomainName
 {
     /// <summary>Matches every host without a route of its own. It has no certificate, so it is HTTP only.</summary>
@@ -21,7 +22,7 @@ public static class DomainName
 
     private static readonly string[] ExampleSuffixes = ["example", "example.com", "example.net", "example.org"];
 
-    /// <returns>the form of <see cref="HttpRoute.Host"/>, or null if the text is not a host name</returns>
+    /// <returns>a <see cref="HttpRoute.Host"/> (lower-case Punycode), or null if the text is not a host name</returns>
     public static string? Parse(string text)
     {
         if (text == Any)
@@ -63,6 +64,6 @@ public static class DomainName
         && (host.Length == suffix.Length || host[^(suffix.Length + 1)] == '.');
 
     private static bool IsLabel(string label) =>
-        label is { Length: > 0 and <= MaxLabelLength } and [not '-', ..] and [.., not '-']
+        label.Length is > 0 and <= MaxLabelLength && label[0] != '-' && label[^1] != '-'
         && label.All(c => char.IsAsciiLetterOrDigit(c) || c == '-');
 }

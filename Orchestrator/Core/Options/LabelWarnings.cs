@@ -4,10 +4,11 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>Warns of unknown or misplaced <c>swarmnet.*</c> labels. Errors would make old specs uneditable.</summary>
+/// <summary>Warns about unknown or misplaced <c>swarmnet.*</c> labels. They are not rejected, because that would block
+/// every update of a stored spec that has one.</summary>
 public static class LabelWarnings
 {
-    // Both bound the time spent on edit distances.
+    // These limits bound the time spent computing edit distances for suggestions.
     private const int MaxWarnings = 20;
     private const int MaxNameLength = 64;
 
@@ -21,45 +22,47 @@ public static class LabelWarnings
 
     public static IEnumerable<string> Of(ServiceSpec spec)
     {
-        if (!HasCandidates(spec.Labels) && !spec.Template.AnyContainer(one => HasCandidates(one.Labels)))
+        if (!HasOptionKeys(spec.Labels) && !spec.Template.AnyContainer(item => HasOptionKeys(item.Labels)))
             return [];
-        var serviceWarnings = Candidates(spec.Labels).Where(label => !ServiceLabels.Contains(label))
+        var serviceWarnings = OptionKeys(spec.Labels).Where(label => !ServiceLabels.Contains(label))
             .Select(label => Warning("service", label, ServiceLabels));
         // Compose files often give the service and its containers the same labels; the option then applies.
-        var container = spec.Template.Container.Labels;
-        var containerWarnings = Candidates(container)
+        var mainLabels = spec.Template.Container.Labels;
+        var containerWarnings = OptionKeys(mainLabels)
             .Where(label => ServiceOptions.Find(label) is not { AllowedOnContainer: true }
-                && spec.Labels.GetValueOrDefault(label) != container[label])
+                && spec.Labels.GetValueOrDefault(label) != mainLabels[label])
             .Select(label => Warning("container", label, ServiceLabels));
-        var podWarnings = spec.Template.PodContainers().SelectMany(item => Candidates(item.Container.Labels)
-            .Where(label => item.Options.GetValueOrDefault(label) != item.Container.Labels[label])
-            .Select(label => $"container {item.Name}: " + (PerContainerOptions.Contains(label)
+        var podWarnings =
+            from item in spec.Template.PodContainers()
+            from label in OptionKeys(item.Container.Labels)
+            where item.Options.GetValueOrDefault(label) != item.Container.Labels[label]
+            select $"container {item.Name}: " + (PerContainerOptions.Contains(label)
                 ? $"container label {label} has no effect: set it as an option of the container"
-                : Warning("container", label, ServiceLabels))));
+                : Warning("container", label, ServiceLabels));
         return serviceWarnings.Concat(containerWarnings).Concat(podWarnings).Take(MaxWarnings)
             .Select(warning => spec.Name.Length == 0 ? warning : $"{spec.Name}: {warning}");
     }
 
-    public static IEnumerable<string> Of(ClusterSpec spec) => Candidates(spec.Labels).Except(ClusterLabels)
+    public static IEnumerable<string> Of(ClusterSpec spec) => OptionKeys(spec.Labels).Except(ClusterLabels)
         .Select(label => Warning("cluster", label, ClusterLabels)).Take(MaxWarnings);
 
-    private static bool HasCandidates(ImmutableSortedDictionary<string, string> labels) =>
-        !labels.IsEmpty && Candidates(labels).Any();
+    private static bool HasOptionKeys(ImmutableSortedDictionary<string, string> labels) =>
+        !labels.IsEmpty && OptionKeys(labels).Any();
 
-    private static IEnumerable<string> Candidates(ImmutableSortedDictionary<string, string> labels) =>
+    private static IEnumerable<string> OptionKeys(ImmutableSortedDictionary<string, string> labels) =>
         labels.Keys.Where(label => label.StartsWith(LabelNames.Prefix, StringComparison.OrdinalIgnoreCase)
             && !LabelNames.Generated.Contains(label));
 
     private static string Warning(string scope, string label, IEnumerable<string> known)
     {
-        var owner = ServiceLabels.Contains(label) ? "service label (--label, or deploy.labels in a Compose file)"
+        var rightPlace = ServiceLabels.Contains(label) ? "service label (--label, or deploy.labels in a Compose file)"
             : ClusterLabels.Contains(label) ? "cluster label"
             : LabelNames.OfNode.Contains(label) ? "node label"
             : null;
-        return owner is not null
-            ? $"{scope} label {label} has no effect: set it as a {owner}"
-            : $"unknown {scope} label {label} has no effect"
-                + (Nearest(label, known) is { } name ? $". Did you mean {LabelNames.Prefix}{name}?" : "");
+        if (rightPlace is not null)
+            return $"{scope} label {label} has no effect: set it as a {rightPlace}";
+        var suggestion = Nearest(label, known) is { } name ? $". Did you mean {LabelNames.Prefix}{name}?" : "";
+        return $"unknown {scope} label {label} has no effect" + suggestion;
     }
 
     /// <summary>Compares without the common prefix, which would make all names look similar.</summary>

@@ -31,20 +31,18 @@ internal sealed class RouteHealth
     private readonly DateTimeOffset _now;
     private readonly ServiceTask[] _ready;
 
-    /// <summary>The inferred port of each ready task that has one.</summary>
-    private readonly int[] _ports;
+    private readonly int[] _inferredPorts;
 
     public RouteHealth(StateSnapshot state, Service service, DateTimeOffset now)
     {
         (_state, _service, _now) = (state, service, now);
         _ready =
         [
-            .. state.TasksOf(service.Id).Values.Where(task => task is
-            {
-                Status.IsServing: true, Desired: <= TaskState.Complete, Addresses.IsEmpty: false,
-            } && !NodeFitness.IsLost(state, task)),
+            .. state.TasksOf(service.Id).Values
+                .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
+                .Where(task => !task.Addresses.IsEmpty && !NodeFitness.IsLost(state, task)),
         ];
-        _ports = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
+        _inferredPorts = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
     }
 
     private string Name => _service.Spec.Name + Namespaces.Flag(_service.Namespace);
@@ -57,8 +55,8 @@ internal sealed class RouteHealth
             return [];
         if (route.Port > 0)
             return [route.Port];
-        if (_ports.Length > 0)
-            return [.. _ports.Distinct().Order()];
+        if (_inferredPorts.Length > 0)
+            return [.. _inferredPorts.Distinct().Order()];
         var declared = TargetPorts.Declared(_service.Spec);
         return declared > 0 ? [declared] : [];
     }
@@ -67,10 +65,10 @@ internal sealed class RouteHealth
     {
         if (route.RedirectTo.Length > 0)
             return 0;
-        return route.Port > 0 ? _ready.Length : _ports.Length;
+        return route.Port > 0 ? _ready.Length : _inferredPorts.Length;
     }
 
-    /// <summary>The first problem on a request's way: routing, maintenance page, login, tasks, then port.</summary>
+    /// <summary>The first problem that a request would meet: routing, maintenance page, login, tasks, port.</summary>
     public RouteProblem? OfBackend(HttpRoute route)
     {
         if (route.RedirectTo.Length > 0)
@@ -175,7 +173,7 @@ internal sealed class RouteHealth
             route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPortRemedy)
         : null;
 
-    /// <summary>A list of the maximum length may be truncated, and so proves nothing.</summary>
+    /// <summary>A port list of the maximum length may be truncated, so a port missing from it proves nothing.</summary>
     private bool ListensElsewhere(ServiceTask task, HttpRoute route) =>
         task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
         && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task));

@@ -10,11 +10,9 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>
-/// The tasks as last sent to a node's agent. A task's spec never changes, and its status comes from the agent. So only
-/// these can differ: its desired state, its suspension (a stop for a volume operation), the predecessor that it waits
-/// for, and its port detection settings. The stop grace period is sent along with any such change.
-/// </summary>
+/// <summary>The tasks as last sent to a node's agent. A task's spec never changes, and its status comes from the agent.
+/// So a task is resent only for a change of its desired state, its suspension (a stop for a volume operation), the
+/// predecessor that it waits for, or its port detection settings. The stop grace period is sent along.</summary>
 /// <param name="DelayedStops">tasks whose stop is delayed: sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> DelayedStops)
 {
@@ -23,7 +21,7 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> De
     /// <summary>The cluster's feature version when sent. A higher one can change how tasks are supervised.</summary>
     public int Format { get; init; }
 
-    /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
+    /// <summary>The port detection settings by task ID. Omits tasks with <see cref="PortDetection.None"/>.</summary>
     public SortedMap<PortWatch> Detection { get; init; } = SortedMap<PortWatch>.Empty;
 }
 
@@ -36,19 +34,18 @@ internal readonly record struct PortWatch(PortDetection Mode, ulong MinReadyRevi
         service is not null && MinReadyPeriods.AppliesTo(service, template) ? service.Revision : 0;
 }
 
-/// <summary>The tasks to send and to withdraw, and the agent's resulting view.</summary>
 internal sealed record AssignmentDelta(
     ImmutableArray<Assignment> Put, ImmutableArray<TaskId> Removed, AssignmentView Next)
 {
     public bool IsEmpty => Put.IsEmpty && Removed.IsEmpty;
 
-    /// <param name="last">the sequence number of the last set sent; 0 makes the next set a full snapshot</param>
+    /// <param name="lastNumber">the sequence number of the last set sent; 0 makes the next set a full snapshot</param>
     /// <returns>null if there is nothing to send</returns>
-    public AssignmentSet? ToSet(ulong last) => last > 0 && IsEmpty
+    public AssignmentSet? ToSet(ulong lastNumber) => lastNumber > 0 && IsEmpty
         ? null
         : new AssignmentSet
         {
-            Complete = last == 0, AppliesTo = last, Number = last + 1, Put = Put, Removed = Removed,
+            Complete = lastNumber == 0, AppliesTo = lastNumber, Number = lastNumber + 1, Put = Put, Removed = Removed,
         };
 }
 
@@ -65,20 +62,20 @@ internal static class AssignmentDiff
     {
         var (tasks, delayedStops) = (state.TasksOn(node), view.DelayedStops);
         var (put, removed) = (ImmutableArray.CreateBuilder<Assignment>(), ImmutableArray.CreateBuilder<TaskId>());
-        var (detection, outdated) = DetectionOf(view, state, tasks);
+        var (detection, outdated) = DiffPortDetection(view, state, tasks);
         if (view.Format != state.Format)
             outdated = outdated.Union(view.Tasks.Keys);
         foreach (var key in KeysToCompare(view, tasks, outdated))
         {
             var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
-            var sent = StateToSend(previous, view.DelayedStops.Contains(key));
+            var sentState = StateToSend(previous, view.DelayedStops.Contains(key));
             var keepsRunning = task is not null && IsStopPending(task) && isStopDelayed(task.Id);
             var delayChanged = keepsRunning != view.DelayedStops.Contains(key);
             var mustResend = outdated.Contains(key) || HasNewInstructions(previous, task, delayChanged);
             delayedStops = keepsRunning ? delayedStops.Add(key) : delayedStops.Remove(key);
-            if (task is null && sent is not null)
+            if (task is null && sentState is not null)
                 removed.Add(new TaskId(key));
-            else if (StateToSend(task, keepsRunning) is { } desired && (desired != sent || mustResend))
+            else if (StateToSend(task, keepsRunning) is { } desired && (desired != sentState || mustResend))
                 put.Add(ForAgent(task!, desired) with { DefersSuspension = keepsRunning });
         }
         var next = new AssignmentView(tasks, delayedStops) { Detection = detection, Format = state.Format };
@@ -121,8 +118,7 @@ internal static class AssignmentDiff
         _ => task.Desired > TaskState.Complete || task.Suspension is not null,
     };
 
-    /// <returns>the view's next detection modes, and the tasks whose mode has changed</returns>
-    private static (SortedMap<PortWatch> Modes, ImmutableHashSet<string> Changed) DetectionOf(
+    private static (SortedMap<PortWatch> Modes, ImmutableHashSet<string> ChangedTasks) DiffPortDetection(
         AssignmentView view, StateSnapshot state, TaskMap tasks)
     {
         if (view.Detection.IsEmpty && !RouteIndex.HasRoutes(state))
@@ -167,8 +163,7 @@ internal static class AssignmentDiff
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
     /// <summary>A version 0.2 agent would leave sidecars unsupervised, skip probes and hooks, and expose secret
-    /// variables, so a task with these is shut down in any state. Other pod features matter only until the container
-    /// starts.</summary>
+    /// variables, so such a task is shut down in any state. Other pod features matter only before it starts.</summary>
     private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
         NeedsPodsWhileRunning(spec)
         || (task.Status.State is not (TaskState.Starting or TaskState.Running) && NeedsPodsToStart(spec, state));
@@ -213,9 +208,9 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            // The "exclusive" label makes a partitioned node fence (stop) the task. A label that an old client added by
-            // itself is dropped only after the cluster upgrade: a version 0.3 leader would assume that the task was
-            // fenced, and replace it.
+            // The "exclusive" label makes a partitioned node fence (stop) the task. Old clients added it on their own.
+            // Such a label is dropped only once the cluster is upgraded, because a version 0.3 leader would still
+            // assume that the task was fenced, and replace it.
             ServiceLabels = state.Format >= Formats.DataSafety ? ExclusiveServices.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,

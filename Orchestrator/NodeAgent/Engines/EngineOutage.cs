@@ -4,10 +4,8 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>
-/// Decides a task's status while its Docker engine does not respond. A task whose processes still run keeps its status
-/// (live-restore, or a hung engine). Other tasks are reported as ended, so that the managers replace them elsewhere.
-/// </summary>
+/// <summary>Decides a task's status while its Docker engine does not respond. A task whose processes still run keeps
+/// its status (live-restore, or a hung engine). Other tasks are reported as ended, so they are replaced.</summary>
 /// <param name="Duration">the time since the engine first failed to respond</param>
 /// <param name="IsStopped">true if connections fail; false if the engine hangs, and may still run a request</param>
 internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
@@ -37,13 +35,12 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
 
     private static TaskStatus FinalStatusOf(TaskRecord task, bool hasRun, DateTimeOffset now)
     {
-        var status = task.Status;
         var ended = TaskEnd.OnShutdown(null, now) with
         {
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
             Containers =
             [
-                .. status.Containers.Select(container => container.State == PodContainerState.Running
+                .. task.Status.Containers.Select(container => container.State == PodContainerState.Running
                     ? container with { State = PodContainerState.Exited, IsReady = false }
                     : container),
             ],
@@ -70,14 +67,15 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     public void Apply(IEngineRuntime engine, RunnerTable runners, DateTimeOffset now)
     {
         var active = runners.All().Select(runner => (Runner: runner, runner.View.Task))
-            .Where(each => !each.Task.Status.State.IsTerminal()).ToArray();
-        var dead = engine.FindDead(
-            active.SelectMany(each => each.Task.PodContainerIds().Append(each.Task.ContainerId))
-                .Where(id => id.Length > 0));
+            .Where(pair => !pair.Task.Status.State.IsTerminal()).ToArray();
+        var containerIds = active.SelectMany(pair => pair.Task.PodContainerIds().Append(pair.Task.ContainerId));
+        var dead = engine.FindDead(containerIds.Where(id => id.Length > 0));
         foreach (var (runner, task) in active)
-            if (StatusOf(task, dead.Contains(task.ContainerId), now, !task.PodContainerIds().All(dead.Contains))
-                is { } status)
+        {
+            var hasLiveSidecar = !task.PodContainerIds().All(dead.Contains);
+            if (StatusOf(task, dead.Contains(task.ContainerId), now, hasLiveSidecar) is { } status)
                 runner.Report(task, status);
+        }
     }
 
     private static bool MustNotRunTwice(Assignment task) =>

@@ -5,7 +5,8 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Chooses and publishes the host ports (mode=host) of overlay tasks, as the runtime binds none.</summary>
+/// <summary>Chooses and publishes the host ports (<c>mode=host</c>) of tasks on overlay networks. The container runtime
+/// does not bind ports for such tasks.</summary>
 internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskRecord>> tasks, Func<bool> hasEngine)
 {
     private readonly Lock _gate = new();
@@ -27,23 +28,21 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     {
         lock (_gate)
         {
-            ImmutableArray<PublishedTask> now = [.. tasks().Where(IsPublished).Select(Published)];
-            if (now.Select(KeyOf).SequenceEqual(_published.Select(KeyOf), StringComparer.Ordinal))
+            ImmutableArray<PublishedTask> current = [.. tasks().Where(IsPublished).Select(Published)];
+            if (current.Select(KeyOf).SequenceEqual(_published.Select(KeyOf), StringComparer.Ordinal))
                 return;
-            _published = now;
-            network.Publish(now);
+            _published = current;
+            network.Publish(current);
         }
     }
 
-    /// <summary>Like ports that an engine binds, they are published while the container starts or runs.</summary>
+    /// <summary>Ports are published while the container starts or runs, as with ports that Docker binds.</summary>
     private bool IsPublished(TaskRecord task) =>
         task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
         && (HasOverlayAddress(task.Assignment) || NeedsLoopbackRule(task));
 
-    /// <summary>
-    /// Docker before 28 lets other hosts on the LAN reach a port that it binds on 127.0.0.1. Such a task is published
-    /// with an empty port list, which only installs the host's firewall rules.
-    /// </summary>
+    /// <summary>Docker before 28 lets other hosts on the LAN reach a port that it binds on 127.0.0.1. Such a task is
+    /// published with an empty port list, which only installs the host's firewall rules.</summary>
     private bool NeedsLoopbackRule(TaskRecord task) =>
         task.Status.Ports.Any(port => port.HostIp.StartsWith("127.", StringComparison.Ordinal)) && hasEngine();
 

@@ -8,13 +8,13 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <param name="Unhealthy">stops only the main container, which has failed a health check or probe</param>
 public sealed record SuspendTask(bool Unhealthy = false) : Step.Call;
 
-/// <summary>Starts the sidecars and the main container again, unless they run.</summary>
+/// <summary>Starts the sidecars and the main container again, unless they are already running.</summary>
 public sealed record RestartTask : Step.Call;
 
-/// <summary>Chooses the agent's next step for a task whose containers stop and restart without a replacement task. This
-/// happens after an exit or a failed health check, as with a kubelet, and during a <see cref="Suspension"/>, which
-/// stops the task while a backup, restore or move needs its volumes. A suspension takes precedence, because a restart
-/// would use the volumes. Pure.</summary>
+/// <summary>Chooses the agent's next step for a task whose containers restart in place, without a replacement task.
+/// As with a kubelet, they restart after an exit or a failed health check. They also stop and restart for a
+/// <see cref="Suspension"/>, while a backup, restore or move needs the task's volumes. A suspension takes precedence,
+/// because a restart would use the volumes. Pure.</summary>
 internal static class InPlaceStepper
 {
     private const string RestartingError = "not ready: starting again";
@@ -145,11 +145,10 @@ internal static class InPlaceStepper
             return null;
         // A host or engine shutdown does not count as a restart.
         if (exited.Interruption is not null && !task.Unhealthy)
-            return new Step.Report(Restarting(task, now)
-                .WithError(RestartingError) with { Container = finalStatus.Container })
-            {
-                RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0),
-            };
+        {
+            var status = Restarting(task, now).WithError(RestartingError) with { Container = finalStatus.Container };
+            return new Step.Report(status) { RestartAt = now + PodProgress.RestartBackoff.Delay(1, random: 0) };
+        }
         return ScheduleRestart(task, exited, finalStatus, now);
     }
 
@@ -157,7 +156,8 @@ internal static class InPlaceStepper
         TaskRecord task, ContainerObservation exited, TaskStatus finalStatus, DateTimeOffset now)
     {
         // Consecutive short runs lengthen the delay, as in CrashLoopBackOff.
-        var shortRuns = (exited.FinishedAt ?? now) - exited.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
+        var ranStably = (exited.FinishedAt ?? now) - exited.StartedAt >= PodProgress.StableRun;
+        var shortRuns = ranStably ? 1 : task.ShortRuns + 1;
         var reason = finalStatus.Error.Length > 0 ? finalStatus.Error : "the container has exited";
         var details = (finalStatus.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
         var status = Restarting(task, now).WithError($"restarting: {reason}", details) with

@@ -6,10 +6,8 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>
-/// The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent. Kubernetes objects are
-/// translated into services, and also stored as configs. An origin is an object's <c>Kind/name</c>; a claim is a PVC.
-/// </summary>
+/// <summary>The changes of an <c>apply</c> or <c>delete</c> in one namespace, validated but not yet sent. Kubernetes
+/// objects are translated into services, and also stored as configs. An origin is a <c>Kind/name</c>.</summary>
 internal sealed class AppliedNamespace
 {
     private readonly Dictionary<string, StoredObject> _stored;
@@ -33,10 +31,8 @@ internal sealed class AppliedNamespace
     /// <summary>Whether a PVC of this namespace depends on a given PersistentVolume.</summary>
     private Func<Manifest, bool> ClaimsVolume { get; init; } = _ => false;
 
-    /// <summary>
-    /// Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the namespace of
-    /// every other object, and is translated there. Skipped Helm hooks are omitted.
-    /// </summary>
+    /// <summary>Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the
+    /// namespace of every other object, and is translated there. Skipped Helm hooks are omitted.</summary>
     public static ILookup<string, Manifest> Group(Invocation run, string current, IReadOnlyList<Manifest> manifests)
     {
         manifests = [.. manifests.Where(obj => !IsSkippedHook(obj))];
@@ -60,11 +56,13 @@ internal sealed class AppliedNamespace
     }
 
     /// <summary>Whether it is a Helm hook only for tests, rollbacks or removals, which the translator omits.</summary>
-    public static bool IsSkippedHook(Manifest manifest) =>
-        ((manifest.Body.Find("metadata") as YamlMap)?.Find("annotations") as YamlMap)?.Find(Manifest.HookAnnotation)
-            is YamlText { IsNull: false, Text: var events }
-        && !events.Contains("install", StringComparison.Ordinal)
-        && !events.Contains("upgrade", StringComparison.Ordinal);
+    public static bool IsSkippedHook(Manifest manifest)
+    {
+        var annotations = (manifest.Body.Find("metadata") as YamlMap)?.Find("annotations") as YamlMap;
+        return annotations?.Find(Manifest.HookAnnotation) is YamlText { IsNull: false, Text: var events }
+            && !events.Contains("install", StringComparison.Ordinal)
+            && !events.Contains("upgrade", StringComparison.Ordinal);
+    }
 
     /// <summary>Includes objects that an interrupted command has created but not yet stored.</summary>
     public static IReadOnlySet<string> OriginsIn(StackState state) => DeployedOrigins(state)
@@ -108,15 +106,14 @@ internal sealed class AppliedNamespace
                     + "the others.");
     }
 
-    /// <param name="deleted">the origins of the objects to delete</param>
     public static async Task<AppliedNamespace> PreviewDeleteAsync(
-        TargetNamespaces targets, string ns, StackState state, IReadOnlyCollection<string> deleted,
+        TargetNamespaces targets, string ns, StackState state, IReadOnlyCollection<string> deletedOrigins,
         CancellationToken ct)
     {
         ApplySteps steps;
         try
         {
-            steps = new ApplySteps(ns, state, [], deleted);
+            steps = new ApplySteps(ns, state, [], deletedOrigins);
         }
         catch (ComposeException e)
         {
@@ -130,7 +127,7 @@ internal sealed class AppliedNamespace
         {
             Step = await CheckAsync(targets, ns, state, steps, ct),
             Configs = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
-            Removed = steps.Orphaned.Union(deleted),
+            Removed = steps.Orphaned.Union(deletedOrigins),
         };
     }
 

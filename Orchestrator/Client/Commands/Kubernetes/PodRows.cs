@@ -28,9 +28,8 @@ internal static class PodRows
     /// <summary>A slot's current task is named <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet. Other
     /// tasks are named <c>SERVICE.SLOT.ID</c>. An ended task is shown only if it has no replacement.</summary>
     /// <param name="tasks">the workload's tasks, including those that have ended</param>
-    /// <param name="hosts">host names by node id</param>
     public static IEnumerable<KubeRow> Of(
-        KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlyDictionary<string, string> hosts)
+        KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlyDictionary<string, string> hostsByNodeId)
     {
         foreach (var slot in tasks.GroupBy(task => TextFormat.Slot(task) ?? task.NodeId ?? ""))
         {
@@ -40,9 +39,9 @@ internal static class PodRows
             foreach (var task in ordered.Where(task => !HasEnded(task) || (task == current && HasOutcome(task))))
             {
                 var name = task == current // a global service has no slot numbers, so the key is the node's id
-                    ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(slot.Key, slot.Key)}"
+                    ? $"{workload.Service.Spec.Name}.{hostsByNodeId.GetValueOrDefault(slot.Key, slot.Key)}"
                     : $"{workload.Service.Spec.Name}.{slot.Key}.{task.Id}";
-                var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), lastFailed);
+                var row = Row(workload, task, name, hostsByNodeId.GetValueOrDefault(task.NodeId ?? ""), lastFailed);
                 yield return task == current && workload.Name.Kind == KubeKind.StatefulSet
                     ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
                     : row;
@@ -68,12 +67,10 @@ internal static class PodRows
         var containers = ContainersOf(workload.Service.Spec, task.Spec).ToList();
         var statuses = task.Status.Containers ?? [];
         var ready = IsReady(task) ? containers.Count : ReadySidecars(task);
-        var failures = long.TryParse(
-            task.Labels?.GetValueOrDefault(LabelNames.RestartFailures), CultureInfo.InvariantCulture, out var count)
-            ? count
-            : 0;
-        var address = (task.NetworksAttachments ?? []).OrderBy(item => item.Network.Spec.Name == "ingress")
-            .SelectMany(item => item.Addresses ?? []).FirstOrDefault()?.Split('/')[0];
+        var failuresLabel = task.Labels?.GetValueOrDefault(LabelNames.RestartFailures);
+        var failures = long.TryParse(failuresLabel, CultureInfo.InvariantCulture, out var count) ? count : 0;
+        var ingressLast = (task.NetworksAttachments ?? []).OrderBy(item => item.Network.Spec.Name == "ingress");
+        var address = ingressLast.SelectMany(item => item.Addresses ?? []).FirstOrDefault()?.Split('/')[0];
         return new KubeRow(new KubeName(KubeKind.Pod, name), task.Id, task.CreatedAt)
         {
             Alias = workload.Name.Kind == KubeKind.Pod && !name.EndsWith(task.Id, StringComparison.Ordinal)

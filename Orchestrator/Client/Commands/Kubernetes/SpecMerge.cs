@@ -3,10 +3,9 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>
-/// A three-way merge of service specs, as in <c>kubectl apply</c>. Values that the old and new spec share are never
-/// copied into the live one: they come from a stored manifest, which a less privileged user may have written. Pure.
-/// </summary>
+/// <summary>A three-way merge, as in <c>kubectl apply</c>: applies the difference between the old and the new manifest
+/// to the live service spec. Values that both manifests share are never copied, because they come from a stored
+/// manifest, which a less privileged user may have written. Pure.</summary>
 internal static class SpecMerge
 {
     public static bool AreSame(ServiceSpecDto first, ServiceSpecDto second) =>
@@ -39,11 +38,11 @@ internal static class SpecMerge
 
     private static JsonArray? MergeItems(Func<JsonNode, string> key, JsonNode? live, JsonNode? before, JsonNode? after)
     {
-        var (current, old, desired) =
-            (Items(live).ToLookup(key), Items(before).ToLookup(key), Items(after).ToLookup(key));
-        var kept = Items(live).Where(item => !old.Contains(key(item)) || desired.Contains(key(item)))
-            .Select(item => Merge("", item, old[key(item)].FirstOrDefault(), desired[key(item)].FirstOrDefault()));
-        var added = Items(after).Where(item => !old.Contains(key(item)) && !current.Contains(key(item)))
+        var inLive = Items(live).ToLookup(key);
+        var (inOld, inNew) = (Items(before).ToLookup(key), Items(after).ToLookup(key));
+        var kept = Items(live).Where(item => !inOld.Contains(key(item)) || inNew.Contains(key(item)))
+            .Select(item => Merge("", item, inOld[key(item)].FirstOrDefault(), inNew[key(item)].FirstOrDefault()));
+        var added = Items(after).Where(item => !inOld.Contains(key(item)) && !inLive.Contains(key(item)))
             .Select(item => item.DeepClone());
         var merged = new JsonArray([.. kept, .. added]);
         return merged.Count == 0 && after is null ? null : merged;

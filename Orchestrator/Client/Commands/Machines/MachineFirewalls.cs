@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Firewalls;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>Prints the commands that open ufw or firewalld on the hosts of one <c>machine add</c>.</summary>
+/// <summary>For <c>machine add</c>, prints the ufw or firewalld commands that open a host's cluster ports.</summary>
 /// <param name="nodes">the cluster's nodes; empty if it does not exist yet</param>
 internal sealed class MachineFirewalls(
     IReadOnlyList<NodeDto> nodes, AddPlanner planner, IReadOnlyDictionary<Machine, AddPlan> plans, SwarmDto? swarm)
@@ -32,17 +32,17 @@ internal sealed class MachineFirewalls(
     private FirewallNeeds NeedsOf(Machine machine)
     {
         var self = nodes.FirstOrDefault(node => node.Id == machine.Info?.Swarm.NodeId);
-        var added = plans.Keys.Where(other => other != machine && !other.IsMember).ToList();
+        var joining = plans.Keys.Where(other => other != machine && !other.IsMember).ToList();
         var isManager = self?.Spec.Role == "manager"
             || plans[machine].Membership is not (MembershipStep.None or MembershipStep.JoinAsWorker);
         var port = IPEndPoint.TryParse(self?.ManagerStatus?.Addr ?? "", out var known)
             ? known.Port
             : DefaultClusterPort;
         var dataPort = swarm is { DataPathPort: > 0 } ? (int)swarm.DataPathPort : DefaultDataPort;
-        return new([.. AddressesOf(nodes.Where(node => node != self)), .. added.SelectMany(AddressesOf)], dataPort)
+        return new([.. AddressesOf(nodes.Where(node => node != self)), .. joining.SelectMany(AddressesOf)], dataPort)
         {
             ClusterPort = isManager ? port : null,
-            UnencryptedPeers = [.. added.Where(other => WillHaveWireGuard(machine) && !WillHaveWireGuard(other))
+            UnencryptedPeers = [.. joining.Where(other => WillHaveWireGuard(machine) && !WillHaveWireGuard(other))
                 .SelectMany(AddressesOf)],
         };
     }

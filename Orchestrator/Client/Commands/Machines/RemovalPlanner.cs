@@ -33,16 +33,18 @@ internal static class RemovalPlanner
     public static NodeDto? NodeOf(
         MachineFacts facts, InfoDto? info, IReadOnlyList<NodeDto> nodes, Func<NodeDto, bool> isRecorded)
     {
-        if (info is null ? facts.Has("membership") : info.Swarm.LocalNodeState == "locked")
+        var isStoppedOrLocked = info is null ? facts.Has("membership") : info.Swarm.LocalNodeState == "locked";
+        if (isStoppedOrLocked)
             throw new CliException(
                 ExitCode.Conflict, "the host's daemon is stopped or locked", null, "Start or unlock it first.");
-        if (info is { Swarm.LocalNodeState: not "inactive" }
-            && MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)
-            throw Conflict($"the host runs version {version}, which this command cannot remove",
-                "Run \"swarmnet machine upgrade\" first, or \"swarmnet leave\" on the host.");
         if (info is { Swarm.LocalNodeState: not "inactive" })
+        {
+            if (MachineFacts.VersionIn(info.ServerVersion) is { } version && version < OldestVersion)
+                throw Conflict($"the host runs version {version}, which this command cannot remove",
+                    "Run \"swarmnet machine upgrade\" first, or \"swarmnet leave\" on the host.");
             return nodes.FirstOrDefault(node => node.Id == info.Swarm.NodeId) ?? throw new CliException(
                 ExitCode.Conflict, "the host is a node of another cluster and was not changed");
+        }
         var node = nodes.FirstOrDefault(node => node.Status.State == "down" && isRecorded(node));
         return node is null && facts.UnitState != "loaded"
             ? throw new CliException(ExitCode.NotFound, "the host is not a node, and has no swarmnet service")

@@ -5,11 +5,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Services;
 
+/// <summary>Writes the output of <c>service inspect --pretty</c>. A trailing 1 in a call is the indentation.</summary>
 internal static class PrettyService
 {
-    /// <param name="networkOf">name of a network by its id</param>
     public static void Write(
-        TextWriter output, ServiceDto service, Func<string, string> networkOf, DateTimeOffset now)
+        TextWriter output, ServiceDto service, Func<string, string> networkNameOf, DateTimeOffset now)
     {
         var text = new PrettyText(output);
         var spec = service.Spec;
@@ -33,10 +33,10 @@ internal static class PrettyService
         text.Line("Log Driver", spec.TaskTemplate?.LogDriver?.Name);
         text.Map("Log Options", spec.TaskTemplate?.LogDriver?.Options);
         text.List("Networks", spec.TaskTemplate?.Networks?.Select(
-            network => networkOf(network.Target ?? "") + AliasesOf(network)));
+            network => networkNameOf(network.Target ?? "") + AliasesOf(network)));
         text.Line("Endpoint Mode", spec.EndpointSpec?.Mode);
         text.List("Virtual Addresses", service.Endpoint.VirtualIps?.Where(address => address.Addr is not null).Select(
-            address => $"{address.Addr} on {networkOf(address.NetworkId ?? "")}"));
+            address => $"{address.Addr} on {networkNameOf(address.NetworkId ?? "")}"));
         text.Line("Ports", PortFormat.OfService(service));
         text.List("URLs", ServiceUrls.Of(service));
     }
@@ -146,15 +146,14 @@ internal static class PrettyService
         WriteFiles(text, "Config", "/", container.Configs);
     }
 
-    /// <param name="directory">the base directory of relative targets</param>
-    private static void WriteFiles(PrettyText text, string name, string directory, IReadOnlyList<INamedFile>? files)
+    private static void WriteFiles(PrettyText text, string name, string baseDirectory, IReadOnlyList<INamedFile>? files)
     {
         foreach (var file in files ?? [])
         {
             var target = file.File?.Name ?? "";
             var location = target.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal)
                 ? $"${target[PodNames.VariableTarget.Length..]}"
-                : $"{(target.StartsWith('/') ? "" : directory)}{target}";
+                : $"{(target.StartsWith('/') ? "" : baseDirectory)}{target}";
             text.Line(name, $"{file.Name} -> {location}{(file.Follow == false ? " (pinned to its version)" : "")}", 1);
         }
     }

@@ -6,16 +6,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Deploys a stack to managers before version 0.4, which cannot validate a whole deployment in a dry run. They preview
-/// each service separately, so a rule that spans several objects is checked only when the real request is sent.
-/// </summary>
+/// <summary>Deploys a stack to managers before version 0.4, which cannot validate a whole deployment in a dry run. They
+/// preview each service separately, so only the real request checks rules that span several objects.</summary>
 internal static class LegacyDeployment
 {
-    private const string Networks = "TaskTemplate.Networks";
-    private const string Secrets = "TaskTemplate.ContainerSpec.Secrets";
-    private const string Configs = "TaskTemplate.ContainerSpec.Configs";
-
     /// <returns>the planned steps, with the managers' preview of each service</returns>
     public static Task<StackSteps> PreviewAsync(NamespaceStep ns, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Steps, async step =>
@@ -94,13 +88,14 @@ internal static class LegacyDeployment
             var omitted = UnpreviewedChanges(step.Wanted, steps).ToImmutableArray();
             return step with { Change = omitted.IsEmpty ? change : WithChanges(change, omitted, step.Wanted) };
         }
-        // The deployment's other changes may resolve these errors, so they do not fail the preview.
-        catch (CliException e) when (e.ExitCode == ExitCode.Conflict
-            ? ConflictsOnlyWithinStack(e, step, steps)
-            : e.Status is 400 or 404 && NeedsNewObjects(spec, steps))
+        catch (CliException e) when (MayBeResolvedByOtherChanges(e))
         {
             return step with { PreviewError = e.Message };
         }
+
+        bool MayBeResolvedByOtherChanges(CliException error) => error.ExitCode == ExitCode.Conflict
+            ? ConflictsOnlyWithinStack(error, step, steps)
+            : error.Status is 400 or 404 && NeedsNewObjects(spec, steps);
     }
 
     /// <summary>Whether gateway labels need a network or secret that the deployment has yet to create or update. Such
@@ -129,9 +124,9 @@ internal static class LegacyDeployment
     {
         var networks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         return (wanted.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
-            .Select(network => new SpecChangeDto { Field = Networks, After = network.Target })
-            .Concat(FileChanges(Secrets, wanted.SecretNames(), steps.Secrets))
-            .Concat(FileChanges(Configs, wanted.ConfigNames(), steps.Configs));
+            .Select(network => new SpecChangeDto { Field = "TaskTemplate.Networks", After = network.Target })
+            .Concat(FileChanges("TaskTemplate.ContainerSpec.Secrets", wanted.SecretNames(), steps.Secrets))
+            .Concat(FileChanges("TaskTemplate.ContainerSpec.Configs", wanted.ConfigNames(), steps.Configs));
     }
 
     private static IEnumerable<SpecChangeDto> FileChanges(

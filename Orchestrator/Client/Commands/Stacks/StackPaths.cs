@@ -9,11 +9,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Keeps a stack's services on the nodes that have the data of their project paths (relative bind mounts). A path's
-/// name is its form in the Compose file, such as <c>./data</c>. Its source is the absolute path, which depends on the
-/// checkout. Binding a path records its node in the cluster, like the node affinity of a local PersistentVolume.
-/// </summary>
+/// <summary>Keeps a stack's services on the nodes that have the data of their relative bind mounts ("project paths").
+/// A path's name is its form in the Compose file, such as <c>./data</c>. Its source is the absolute path, which depends
+/// on the checkout. Binding a path records its node, like the node affinity of a local PersistentVolume.</summary>
 internal static class StackPaths
 {
     /// <summary>Rewrites the plan so that deployed project paths keep their source. On a remote client, new paths
@@ -49,8 +47,7 @@ internal static class StackPaths
     public static async Task VerifyUploadsAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
         List<string> failures = [];
-        foreach (var step in steps.Services.Where(step => step.Wanted.TaskTemplate.Containers().Any(
-            container => container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload))))
+        foreach (var step in steps.Services.Where(step => step.Wanted.TaskTemplate.Containers().Any(MountsUpload)))
         {
             var tasks = await run.Api.ListTasksAsync([new("service", step.Name), new("desired-state", "running")], ct);
             var notices = tasks.Select(task => task.Status)
@@ -65,6 +62,9 @@ internal static class StackPaths
             throw new CliException(
                 ExitCode.NotConverged, "tasks do not have the local files of their project paths",
                 string.Join('\n', failures), PathUploads.PopulateHint);
+
+        static bool MountsUpload(ContainerSpecDto container) =>
+            container.Mounts is [_, ..] && (container.Secrets ?? []).Any(DeployedPaths.IsUpload);
     }
 
     /// <summary>Keeps the deployed sources: in another checkout, <c>./data</c> is a folder without the data.</summary>
@@ -77,23 +77,23 @@ internal static class StackPaths
             var services = specs.FindAll(spec => spec.Mounts().Any(mount => mount.Source == source));
             if (services.Count == 0 || FindDeployedPath(name, services, bound) is not { } old)
                 continue;
-            var kept = SourceOf(name, old.Name, old.Source);
-            if (kept == Normalize(source))
+            var oldSource = SourceOf(name, old.Name, old.Source);
+            if (oldSource == Normalize(source))
                 continue;
             if (IsMovedLocally(run, plan.Folder, old, name, source))
             {
                 if (old.Writable && old.Name == name)
-                    run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
+                    run.Error.WriteLine($"Warning: {name} is now {source}. The data in {oldSource} is not copied.");
                 continue;
             }
             var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
-            run.Error.WriteLine($"Warning: {name} stays at {kept} on {node}. To use {source} instead, "
+            run.Error.WriteLine($"Warning: {name} stays at {oldSource} on {node}. To use {source} instead, "
                 + "copy the data there and deploy on that node.");
             foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
-                mount.Source = kept;
+                mount.Source = oldSource;
             plan = plan with
             {
-                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(kept, name),
+                ProjectPaths = plan.ProjectPaths.Remove(source).SetItem(oldSource, name),
                 LocalFolders = plan.LocalFolders.Remove(source),
             };
         }
@@ -140,9 +140,9 @@ internal static class StackPaths
         }
         if (await TryBindAsync(run, steps, request, bind) is not { } bound)
             return steps.NewFolders;
-        var sources = paths.Keys.Select(Normalize).ToHashSet();
-        sources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
-        var elsewhere = bound.Paths.Where(path => sources.Contains(path.Source)).ToList();
+        var remoteSources = paths.Keys.Select(Normalize).ToHashSet();
+        remoteSources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
+        var elsewhere = bound.Paths.Where(path => remoteSources.Contains(path.Source)).ToList();
         Report(run, steps, bound, elsewhere);
         return steps.NewFolders.RemoveAll(
             folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
@@ -187,7 +187,8 @@ internal static class StackPaths
             ?? inProject.Find(path => PathNames.Overlap(path.Name, name))
             ?? inProject.Find(path => services.Exists(spec => spec.Name == path.Service));
 
-        static bool IsInProject(string name) => name is ['.', '/', ..] and not ['.', '/', '.', '.', ..];
+        static bool IsInProject(string name) =>
+            name.StartsWith("./", StringComparison.Ordinal) && !name.StartsWith("./..", StringComparison.Ordinal);
     }
 
     /// <summary>Derives a path's source from another path's: if ./a is /srv/shop/a, then ./b is /srv/shop/b.</summary>

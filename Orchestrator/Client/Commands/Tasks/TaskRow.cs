@@ -4,7 +4,8 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Tasks;
 
-/// <param name="Previous">not the newest of its slot</param>
+/// <summary>A line of a task table, such as that of <c>service ps</c>.</summary>
+/// <param name="Previous">a newer task has replaced this one in its slot</param>
 internal sealed record TaskRow(TaskDto Task, string Service, string Node, bool Previous)
 {
     /// <summary><c>web.3</c>, or <c>web.NODEID</c> for a service that runs on each node.</summary>
@@ -41,11 +42,10 @@ internal static class TaskRows
                 + $"{(group.Count() > 1 ? $" and {group.Count() - 1} more" : "")}: {group.Key}");
     }
 
-    /// <param name="indent">mark earlier tasks of a slot, which only makes sense under the newest</param>
-    private static Column<TaskRow>[] Columns(DateTimeOffset now, bool inFull, bool indent) =>
+    private static Column<TaskRow>[] Columns(DateTimeOffset now, bool inFull, bool indentHistory) =>
     [
         new("ID", "ID", row => TextFormat.Id(row.Task.Id, inFull)),
-        new("Name", "NAME", row => indent && row.Previous ? @" \_ " + row.Name : row.Name),
+        new("Name", "NAME", row => indentHistory && row.Previous ? @" \_ " + row.Name : row.Name),
         new("Image", "IMAGE", row => TextFormat.Image(row.Task.Spec.ContainerSpec?.Image, inFull)),
         new("Node", "NODE", row => row.Node),
         new("DesiredState", "DESIRED STATE", row => TextFormat.Capitalize(row.Task.DesiredState)),

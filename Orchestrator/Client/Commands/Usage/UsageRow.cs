@@ -82,7 +82,7 @@ internal sealed class UsageRows(UsageDto before, UsageDto now)
         ];
         return new UsageRow(name, hosts, tasks.Count, reserved, limit)
         {
-            CpuPercent = Sum(tasks.Select(PercentOf)),
+            CpuPercent = Sum(tasks.Select(CpuPercentOf)),
             Use = SumOf([.. tasks.Select(task => task.Use).OfType<TaskReadingDto>()]),
         };
     }
@@ -94,12 +94,12 @@ internal sealed class UsageRows(UsageDto before, UsageDto now)
     };
 
     /// <returns>null unless the task is in both samples</returns>
-    private double? PercentOf(TaskUsageDto task)
+    private double? CpuPercentOf(TaskUsageDto task)
     {
         if (task.Use is not { } use || _before.GetValueOrDefault(task.Id) is not { } earlier)
             return null;
-        var time = (use.ReadAt - earlier.ReadAt).TotalNanoseconds;
-        return time > 0 ? 100 * Math.Max(0, use.CpuNanoseconds - earlier.CpuNanoseconds) / time : null;
+        var elapsed = (use.ReadAt - earlier.ReadAt).TotalNanoseconds;
+        return elapsed > 0 ? 100 * Math.Max(0, use.CpuNanoseconds - earlier.CpuNanoseconds) / elapsed : null;
     }
 
     private static TaskReadingDto? SumOf(IReadOnlyList<TaskReadingDto> readings) => readings.Count == 0 ? null : new()

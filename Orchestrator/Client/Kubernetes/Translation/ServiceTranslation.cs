@@ -28,7 +28,7 @@ internal sealed class ServiceTranslation
         if (!isExternal && !isHeadless && spec["ports"].Items.Length == 0)
             spec.Error("at least one port is required");
         Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
-        Ports = isExternal ? [] : [.. spec["ports"].Items.Select(Map)];
+        Ports = isExternal ? [] : [.. spec["ports"].Items.Select(ResolvePort)];
         Name = new PlannedServiceName(NameSpecOf(set, isExternal, isHeadless), source.Root.Location);
         if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
             spec.Error(problem);
@@ -73,7 +73,7 @@ internal sealed class ServiceTranslation
             ? SlotTargets.Entry(backend.ServiceName, ordinal + 1)
             : backend.ServiceName;
 
-    private ServicePort Map(Field port)
+    private ServicePort ResolvePort(Field port)
     {
         var (number, target) = (PortNumbers.Of(port["port"]), port["targetPort"]);
         var mapped = new ServicePort(port, port["name"].Text, PortNumbers.Protocol(port), number, number);
@@ -81,11 +81,11 @@ internal sealed class ServiceTranslation
             return mapped;
         if (target.Number is not null)
             return mapped with { Target = PortNumbers.Of(target) };
-        var found = Backends.Select(backend => backend.FindPort(target.Text)).Distinct().ToArray();
-        if (found.Length > 1)
+        var numbers = Backends.Select(backend => backend.FindPort(target.Text)).Distinct().ToArray();
+        if (numbers.Length > 1)
             target.Error($"the selected workloads differ in their port {Excerpt.Of(target.Text)}: use one number");
-        else if (found is [null])
+        else if (numbers is [null])
             target.Warn($"no selected container has a port named {Excerpt.Of(target.Text)}, so the port is closed");
-        return mapped with { Target = found is [{ } only] ? PortNumbers.Checked(only, target) : null };
+        return mapped with { Target = numbers is [{ } only] ? PortNumbers.Checked(only, target) : null };
     }
 }

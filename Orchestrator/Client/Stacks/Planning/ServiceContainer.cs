@@ -4,6 +4,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
+/// <summary>Translates a Compose service into a container spec.</summary>
 internal static class ServiceContainer
 {
     private const string Latest = "latest";
@@ -120,7 +121,7 @@ internal static class ServiceContainer
         return planned;
     }
 
-    /// <summary><c>name:ip</c> or <c>name=ip</c>, or a map, as lines of a hosts file.</summary>
+    /// <summary>Converts <c>extra_hosts</c> (<c>name:ip</c>, <c>name=ip</c> or a map) to hosts file lines.</summary>
     private static List<string>? Hosts(Section service)
     {
         const string key = "extra_hosts";
@@ -165,11 +166,12 @@ internal static class ServiceContainer
         var planned = new List<UlimitDto>();
         foreach (var entry in limits.Entries.OrderBy(entry => entry.Key, StringComparer.Ordinal))
         {
-            var both = entry.Value is YamlText ? limits.Integer(entry.Key, min: -1) : null;
-            var part = entry.Value is YamlText ? null : limits.Child(entry.Key);
-            var (soft, hard) = (both ?? part?.Integer("soft", min: -1), both ?? part?.Integer("hard", min: -1));
-            part?.ReportUnknownKeys();
-            if (part is not null && (soft is null || hard is null))
+            // A limit is either one number for both values, or a map with "soft" and "hard".
+            var single = entry.Value is YamlText ? limits.Integer(entry.Key, min: -1) : null;
+            var map = entry.Value is YamlText ? null : limits.Child(entry.Key);
+            var (soft, hard) = (single ?? map?.Integer("soft", min: -1), single ?? map?.Integer("hard", min: -1));
+            map?.ReportUnknownKeys();
+            if (map is not null && (soft is null || hard is null))
                 limits.Error(entry.Key, "both limits are required, as in { soft: 20000, hard: 40000 }");
             planned.Add(new UlimitDto { Name = entry.Key, Soft = soft ?? 0, Hard = hard ?? 0 });
         }

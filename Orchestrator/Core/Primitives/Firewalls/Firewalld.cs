@@ -6,8 +6,9 @@ namespace Orchestrator.Core.Primitives.Firewalls;
 /// <summary>Parses <c>firewall-cmd --list-all-zones</c>, and lists the commands that allow blocked traffic.</summary>
 internal sealed partial class Firewalld(ILookup<string, string> report) : ActiveFirewall(report)
 {
-    /// <summary>The interfaces to the tasks and to the tunnel. firewalld ignores the daemon's iptables rules.</summary>
-    private static readonly string[] Devices = ["sn0", "sn1"];
+    /// <summary>The interfaces that lead to the tasks and to the overlay tunnel. They must be in a zone that accepts
+    /// all traffic, because firewalld ignores the daemon's iptables rules.</summary>
+    private static readonly string[] ClusterDevices = ["sn0", "sn1"];
 
     private readonly string _defaultZone = report["default-zone"].FirstOrDefault("");
     private readonly List<Zone> _zones = ReadZones(report["zones"]);
@@ -21,18 +22,18 @@ internal sealed partial class Firewalld(ILookup<string, string> report) : Active
         var zones = traffic.Source is null
             ? _zones.Where(zone => zone.Values("sources").Any()).Append(ownZone)
             : [ownZone];
-        return zones.Any(zone => zone.AcceptsAll || zone.Ports.Any(traffic.IsTo) || zone.Lines.Any(Accepts));
+        return zones.Any(zone => zone.AcceptsAll || zone.Ports.Any(traffic.IsTo) || zone.Lines.Any(IsAcceptingRule));
 
-        bool Accepts(string line) => RichRule().Match(line) is { Success: true, Groups: var rule }
+        bool IsAcceptingRule(string line) => RichRule().Match(line) is { Success: true, Groups: var rule }
             && (!rule["source"].Success || traffic.IsFrom(rule["source"].Value))
             && (!rule["port"].Success || traffic.IsTo($"{rule["port"].Value}/{rule["protocol"].Value}"));
     }
 
-    /// <summary>Changes the permanent and the runtime rules, because a reload would interrupt traffic.</summary>
+    /// <summary>Changes both the permanent and the runtime rules, because a reload would interrupt traffic.</summary>
     private protected override IEnumerable<string> Allow(IReadOnlyList<Inbound> blocked)
     {
         var changes = blocked.Select(traffic => $"--zone={ZoneOf(traffic).Name} {OptionFor(traffic)}").ToList();
-        foreach (var device in Devices.Where(device => !ZoneOf(device).AcceptsAll))
+        foreach (var device in ClusterDevices.Where(device => !ZoneOf(device).AcceptsAll))
             changes.Add($"--zone=trusted --change-interface={device}");
         return changes.SelectMany(change => new[] { $"firewall-cmd {change}", $"firewall-cmd --permanent {change}" });
     }

@@ -32,9 +32,9 @@ internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewa
         {
             var denial = RulesFor(traffic).FirstOrDefault();
             var ports = $"{traffic.Port}/{traffic.Protocol}";
-            // TCP authenticates its clients, so it is opened to all. An explicit denial is lifted only for the peer.
+            // The TCP port authenticates its clients, so it is opened to all. A deny rule is lifted only for the peer.
             var source = traffic.Protocol == "tcp" && denial is null ? null : traffic.Source?.ToString();
-            // The first matching rule wins. "allow" replaces a denial of the same traffic, and "prepend" would not.
+            // The first matching rule wins, so the new rule is prepended. Only "allow" replaces an identical deny rule.
             var replaces = denial is { Device: "" } && denial.Ports == ports && denial.Source == (source ?? Anywhere);
             var command = denial is null || replaces ? "ufw allow" : "ufw prepend allow";
             yield return source is null

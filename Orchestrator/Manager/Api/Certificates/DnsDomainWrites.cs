@@ -8,7 +8,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Certificates;
 
-/// <summary>Converts and validates the domains that use DNS-01, and the rotation of their secrets. Pure.</summary>
+/// <summary>Validates changes to the domains that use ACME's DNS-01 challenge, and to their secrets. Pure.</summary>
 internal static class DnsDomainWrites
 {
     private const int MaxItems = 100;
@@ -111,7 +111,7 @@ internal static class DnsDomainWrites
 
     private static FileId ReadSecret(StateSnapshot state, string name, string ns)
     {
-        // Not quoted, because it may be the credential itself.
+        // The error does not repeat the name, because the user may have passed the credential itself.
         if (name.Contains('=', StringComparison.Ordinal))
             throw ApiException.Bad("a DNS domain takes the name of a secret, not the provider's variables");
         if (name.Split('/') is [var owner, var rest])

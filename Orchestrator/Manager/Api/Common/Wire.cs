@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>Converts simple values between contracts (absent = null) and the model (absent = empty).</summary>
+/// <summary>Converts simple values between API DTOs (absent = null) and the domain model (absent = empty).</summary>
 internal static class Wire
 {
     private const int NanosecondsInTick = 100;
@@ -33,8 +33,8 @@ internal static class Wire
     {
         if (nanoseconds < 0)
             throw ApiException.Bad($"{field}: a duration cannot be negative");
-        var part = nanoseconds % NanosecondsInTick == 0 ? 0 : 1;
-        return TimeSpan.FromTicks((nanoseconds / NanosecondsInTick) + part);
+        var roundUp = nanoseconds % NanosecondsInTick == 0 ? 0 : 1;
+        return TimeSpan.FromTicks((nanoseconds / NanosecondsInTick) + roundUp);
     }
 
     public static TimeSpan? Time(long? nanoseconds, string field) =>

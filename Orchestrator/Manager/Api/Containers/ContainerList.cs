@@ -65,8 +65,8 @@ internal static class ContainerList
             _ => value,
         };
 
-    /// <summary>Detects version 0.3's import command, which reads a container's node from its shortest name. Unlike
-    /// Docker's clients, it sends no optional header.</summary>
+    /// <summary>Detects the import command of version 0.3, which must get only qualified names: it reads the node
+    /// from a container's shortest name. Unlike Docker's clients, that command sends no optional header.</summary>
     private static bool IsFromImport(HttpRequest request) =>
         !request.QueryString.HasValue && request.Headers.Keys.All(name => name is "Host" or "Authorization");
 
@@ -77,10 +77,10 @@ internal static class ContainerList
         JsonNode[] containers =
         [
             .. list.Items().Where(container => (http.Flag("all") || !IsNonMainContainer(container))
-                && container.Field("Labels").Text(LabelNames.Inert).Length == 0),
+                && LabelOf(container, LabelNames.Inert).Length == 0),
         ];
         (list as JsonArray)?.Clear(); // a JSON node can have only one parent
-        foreach (var container in containers.Where(item => item.Field("Labels").Text(LabelNames.TaskId).Length == 0))
+        foreach (var container in containers.Where(item => LabelOf(item, LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))
                 ContainerLocator.RecordName(view, engine, name.TrimStart('/'), exists: true);
         Array.ForEach(containers, SecretRedaction.RedactListed);
@@ -88,9 +88,10 @@ internal static class ContainerList
         return containers;
     }
 
-    private static bool IsNonMainContainer(JsonNode container) =>
-        container.Field("Labels").Text(LabelNames.PodContainer)
-        .StartsWith($"{container.Field("Labels").Text(LabelNames.TaskId)}/", StringComparison.Ordinal);
+    private static bool IsNonMainContainer(JsonNode container) => LabelOf(container, LabelNames.PodContainer)
+        .StartsWith($"{LabelOf(container, LabelNames.TaskId)}/", StringComparison.Ordinal);
+
+    private static string LabelOf(JsonNode container, string label) => container.Field("Labels").Text(label);
 
     /// <summary>The containers of an unreachable node, as far as the cluster state knows them.</summary>
     private static JsonNode[] LastKnown(StateSnapshot state, NodeId node, ListFilters filters, bool all)

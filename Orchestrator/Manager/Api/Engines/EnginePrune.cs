@@ -7,10 +7,8 @@ using Orchestrator.Manager.Api.Networks;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>
-/// Prunes an engine that has objects which the cluster uses. The engine's own prune cannot exclude objects by name,
-/// so this class selects objects as the engine would, and deletes them one by one.
-/// </summary>
+/// <summary>Prunes a Docker engine without deleting the objects that the cluster uses. The engine's own prune cannot
+/// exclude objects by name, so this class selects objects as the engine would, and deletes them one by one.</summary>
 internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngine engine)
 {
     /// <summary>From this API version on, pruning keeps named volumes unless the filter <c>all</c> is set.</summary>
@@ -37,7 +35,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     public async Task<List<string>> PruneNetworksAsync(PruneFilter filter)
     {
         var deleted = new List<string>();
-        // A container that has never started has only the name or id that it was created with.
+        // A container that has never started refers to a network only by the name or ID that it was created with.
         var attached = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .SelectMany(container => container.Field("NetworkSettings").Field("Networks").Members())
             .Select(network => network.Key).ToHashSet();
@@ -57,7 +55,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         return deleted;
     }
 
-    /// <returns>the API response; null if the cluster needs no candidate, so the engine's own prune is safe</returns>
+    /// <returns>the API response; null if the cluster uses none of the objects, so the request is forwarded</returns>
     public async Task<JsonNode?> PruneVolumesAsync()
     {
         if (!_guard.IsInCluster || !IncludesNamedVolumes(http))
@@ -70,7 +68,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         var names = listed.Where(volume => volume.Text("Driver") == "local" && volume.Map("Options").IsEmpty
                 && filter.Matches(default, volume.Map("Labels")))
             .Select(volume => volume.Text("Name")).Except(usedByCluster.Keys).ToArray();
-        var sizes = (names.Length == 0 ? null : await DiskUsageAsync("volume")).Field("Volumes").Items()
+        var diskUsage = names.Length == 0 ? null : await DiskUsageAsync("volume");
+        var sizes = diskUsage.Field("Volumes").Items()
             .ToLookup(volume => volume.Text("Name"), volume => Math.Max(0, volume.Field("UsageData").Number("Size")));
         var deleted = new List<string>();
         // Check each volume again: a service that uses it may have been created in the meantime.
@@ -125,7 +124,8 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             .Where(item => item.Text("State") is "created" or "exited" or "dead" && !IsManaged(item.Map("Labels"))
                 && filter.Matches(DateTimeOffset.FromUnixTimeSeconds(item.Number("Created")), item.Map("Labels")))
             .Select(item => item.Text("Id")).ToArray();
-        var sizes = (unused.Length == 0 ? null : await DiskUsageAsync("container")).Field("Containers").Items()
+        var diskUsage = unused.Length == 0 ? null : await DiskUsageAsync("container");
+        var sizes = diskUsage.Field("Containers").Items()
             .ToLookup(item => item.Text("Id"), item => Math.Max(0, item.Number("SizeRw")));
         var deleted = new List<string>();
         foreach (var id in unused)

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>The engine's JSON as a tree, so that fields of any API version pass through unchanged.</summary>
+/// <summary>Reads and edits Docker's JSON untyped, so that fields of any API version pass through unchanged.</summary>
 /// <remarks>A missing field, or one of another type, reads as empty: the engine validates it.</remarks>
 internal static class JsonTree
 {
@@ -21,13 +21,18 @@ internal static class JsonTree
     }
 
     /// <summary>Ignores case when no field has the exact name, as the engine does.</summary>
-    public static JsonNode? Field(this JsonNode? node, string name) => node is not JsonObject fields ? null
-        : fields.TryGetPropertyValue(name, out var exact) ? exact
-        : fields.FirstOrDefault(field => field.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
+    public static JsonNode? Field(this JsonNode? node, string name)
+    {
+        if (node is not JsonObject fields)
+            return null;
+        return fields.TryGetPropertyValue(name, out var exact) ? exact : FindIgnoringCase(fields, name).Value;
+    }
 
-    public static void Set(this JsonObject fields, string name, JsonNode? value) => fields[
-        fields.Select(field => field.Key).FirstOrDefault(key => key.Equals(name, StringComparison.OrdinalIgnoreCase))
-        ?? name] = value;
+    public static void Set(this JsonObject fields, string name, JsonNode? value) =>
+        fields[FindIgnoringCase(fields, name).Key ?? name] = value;
+
+    private static KeyValuePair<string, JsonNode?> FindIgnoringCase(JsonObject fields, string name) =>
+        fields.FirstOrDefault(field => field.Key.Equals(name, StringComparison.OrdinalIgnoreCase));
 
     public static string Text(this JsonNode? node, string name) => node.Field(name).Text();
 

@@ -13,7 +13,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>Docker's routes for cluster networks (swarm scope) and this host's Docker networks (local scope).</summary>
-/// <remarks>A request is proxied to its <see cref="PassthroughEngine"/>, unless it names a cluster network.</remarks>
+/// <remarks>A non-manager proxies a request to its own Docker engine, unless it names a cluster network.</remarks>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -192,7 +192,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             WireJson.Default.NetworkPruneResponseDto);
     }
 
-    /// <summary>Without a node filter, prunes only this host's engine, which is also the only one listed.</summary>
+    /// <summary>Without a node filter, only this host's engine is pruned, just as only it is listed.</summary>
     private async Task<ImmutableArray<NodeEngine>> EnginesToPruneAsync(HttpContext http, IReadOnlyList<string> nodes)
     {
         if (nodes.Count == 0)
@@ -214,7 +214,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
         return found.IsEmpty ? null : local;
     }
 
-    /// <summary>This host's engine on a non-manager, or for the API socket mounted in tasks; otherwise null.</summary>
+    /// <summary>The engine to proxy the request to: this host's, on a non-manager or if the request came through the
+    /// API socket that is mounted in tasks. Otherwise null.</summary>
     private NodeEngine? PassthroughEngine(HttpContext http) =>
         MayUseEngine(http) && context.Engines.For(http) is { IsCluster: false, Engines: [var engine] } ? engine : null;
 

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.Oidc;
 
-/// <summary>The claims of a validated token, and the principal that a provider's mappings derive from them.</summary>
+/// <summary>The claims of a validated OIDC token. An identity provider's mappings turn them into a principal.</summary>
 internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
 {
     private const string Email = "email";
@@ -15,19 +15,20 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
 
     public DateTimeOffset ExpiresAt { get; } = expiresAt;
 
-    /// <summary>Entra ID has only <c>xms_edov</c>: the user's tenant has verified the domain of the address.</summary>
+    /// <summary>Entra ID sends <c>xms_edov</c> instead: the user's tenant has verified the address's domain.</summary>
     private bool IsEmailVerified =>
         Values("email_verified").Concat(Values("xms_edov")).FirstOrDefault() is "true" or "1";
 
     /// <summary>The items of a list, or the only value. An e-mail address counts only if it is verified.</summary>
     /// <param name="claim">a name, or a path such as <c>realm_access.roles</c></param>
-    public IEnumerable<string> Values(string claim) =>
-        (claim == Email && !IsEmailVerified ? null : Find(payload, claim)) switch
-        {
-            null => [],
-            { ValueKind: JsonValueKind.Array } list => list.EnumerateArray().Select(TextOf).OfType<string>(),
-            { } single => TextOf(single) is { } text ? [text] : [],
-        };
+    public IEnumerable<string> Values(string claim)
+    {
+        if ((claim == Email && !IsEmailVerified) || Find(payload, claim) is not { } value)
+            return [];
+        if (value.ValueKind == JsonValueKind.Array)
+            return value.EnumerateArray().Select(TextOf).OfType<string>();
+        return TextOf(value) is { } text ? [text] : [];
+    }
 
     /// <returns>null if the token names no user or gets no role</returns>
     public Principal? PrincipalFor(IdentityProvider provider)
@@ -90,8 +91,9 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
     private string? NameFor(IdentityProvider provider) =>
         Values(provider.UserClaim).ToList() is [{ Length: > 0 } user] ? $"{provider.Name}:{Sanitize(user)}" : null;
 
-    private bool Matches(ClaimRule rule) => rule.Claims.All(claim => Values(claim.Key).Any(value =>
-        claim.Value is [.. var prefix, '*']
-            ? value.StartsWith(prefix, StringComparison.Ordinal)
-            : value == claim.Value));
+    private bool Matches(ClaimRule rule) =>
+        rule.Claims.All(claim => Values(claim.Key).Any(value => MatchesPattern(value, claim.Value)));
+
+    private static bool MatchesPattern(string value, string pattern) =>
+        pattern is [.. var prefix, '*'] ? value.StartsWith(prefix, StringComparison.Ordinal) : value == pattern;
 }

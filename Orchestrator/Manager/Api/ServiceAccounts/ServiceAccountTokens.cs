@@ -4,6 +4,7 @@ using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.ServiceAccounts;
 
+/// <summary>Authenticates a task's service account token, which is valid only until the task ends.</summary>
 internal static class ServiceAccountTokens
 {
     public const string Prefix = TaskToken.Prefix;
@@ -27,7 +28,8 @@ internal static class ServiceAccountTokens
         };
     }
 
-    /// <summary>A stopping task may still use the API. A lost node never reports that its task has stopped.</summary>
+    /// <summary>A task that is stopping may still use the API, unless its node is down: that node would never report
+    /// that the task has stopped.</summary>
     private static bool HasEnded(StateSnapshot state, ServiceTask task) =>
         task.Status.State.IsTerminal() || task.NodeId is not { } id || state.Node(id) is not { } node
         || (node.IsDown && task.Desired > TaskState.Complete);

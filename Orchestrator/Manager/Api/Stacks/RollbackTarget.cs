@@ -11,8 +11,7 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>The stack revision to which a rollback returns. Maps its recorded specs to the current IDs of networks,
-/// secrets and configs, and selects the jobs that must not run again: Helm hooks and Compose migrations.
-/// Pure.</summary>
+/// secrets and configs, and selects the jobs that must not run again (Helm hooks, Compose migrations). Pure.</summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
 {
@@ -67,7 +66,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     {
         var current = state.ServiceNamed(spec.Name);
         var secrets = spec.Template.AllSecrets();
-        spec = ServiceFiles.MapReferences(spec, one => one with { Id = ResolveFile(one, secrets.Contains(one)) });
+        spec = ServiceFiles.MapReferences(spec, file => file with { Id = ResolveFile(file, secrets.Contains(file)) });
         var labels = WithoutUnmetDependencies(spec);
         // Do not restore the install label of an upgraded chart: its next deployment could repeat the install hooks.
         if (current?.Spec.Labels.ContainsKey(WorkloadLabels.Install) != true)
@@ -78,7 +77,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             Template = spec.Template with
             {
                 Networks =
-                    [.. spec.Template.Networks.Select(one => one with { Network = ResolveNetwork(one.Network) })],
+                    [.. spec.Template.Networks.Select(item => item with { Network = ResolveNetwork(item.Network) })],
                 ForceUpdate = (current?.Spec ?? spec).Template.ForceUpdate,
             },
         };

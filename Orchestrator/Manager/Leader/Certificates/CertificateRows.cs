@@ -2,11 +2,9 @@ using Orchestrator.Control.Certificates;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>
-/// State transitions for the rows of the certificate table, which has one <see cref="DomainCertificate"/> per host. A
-/// transition that changes nothing returns an equal record. While a host uses another source, such as a secret, its
-/// ACME certificate is kept in <see cref="DomainCertificate.Spare"/>, so switching back needs no new order. Pure.
-/// </summary>
+/// <summary>State transitions of a host's <see cref="DomainCertificate"/> record. A transition that changes nothing
+/// returns an equal record. While a host uses another source, such as a secret, its ACME certificate is kept in
+/// <see cref="DomainCertificate.Spare"/>, so switching back needs no new order. Pure.</summary>
 internal static class CertificateRows
 {
     private const int MaxOrderFailures = 3;
@@ -26,89 +24,94 @@ internal static class CertificateRows
 
     /// <summary>Applies the namespace and certificate source that the services request. Orders nothing.</summary>
     public static DomainCertificate Reconcile(
-        DomainCertificate row, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
+        DomainCertificate record, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
     {
-        if (row.Namespace != demand.Namespace)
-            row = Unused(row) with { Namespace = demand.Namespace, Failure = null, Attempts = [] };
-        // Drop an ACME certificate that this namespace may not use: it can be left over from another one's service.
-        if (CertificateSources.DnsRefusal(settings, row.Host, row.Namespace) is not null)
-            row = row with
+        if (record.Namespace != demand.Namespace)
+            record = Unused(record) with { Namespace = demand.Namespace, Failure = null, Attempts = [] };
+        // Drop an ACME certificate that this namespace may not use. Another namespace may have ordered it.
+        if (CertificateSources.DnsRefusal(settings, record.Host, record.Namespace) is not null)
+            record = record with
             {
-                Current = row.Current?.Source == CertificateSource.Acme ? null : row.Current,
+                Current = record.Current?.Source == CertificateSource.Acme ? null : record.Current,
                 Spare = null,
                 Order = null,
             };
-        if (row.Source != demand.Source)
-            row = WithSource(row, demand.Source);
-        if (demand.Custom is { } custom)
-            return custom.Certificate is null ? Blocked(row, custom.Problem!, now) : Issued(row, custom.Certificate);
-        return demand.Source == CertificateSource.Acme ? ReconcileAcme(row, settings, now) : row;
+        if (record.Source != demand.Source)
+            record = WithSource(record, demand.Source);
+        if (demand.Custom is { Certificate: { } custom })
+            return Issued(record, custom);
+        if (demand.Custom is not null)
+            return Blocked(record, demand.Custom.Problem!, now);
+        return demand.Source == CertificateSource.Acme ? ReconcileAcme(record, settings, now) : record;
     }
 
-    /// <summary>Clears the failure, except from None to ACME: recreating a service must not reset backoff.</summary>
-    private static DomainCertificate WithSource(DomainCertificate row, CertificateSource source) => row with
+    /// <summary>Clears the last failure, unless an unused host returns to ACME: recreating a service must not reset
+    /// the backoff.</summary>
+    private static DomainCertificate WithSource(DomainCertificate record, CertificateSource source) => record with
     {
         Source = source,
         IsRenewalRequested = false,
-        Failure = (row.Source, source) is (CertificateSource.None, CertificateSource.Acme) ? row.Failure : null,
+        Failure = (record.Source, source) is (CertificateSource.None, CertificateSource.Acme) ? record.Failure : null,
     };
 
-    private static DomainCertificate ReconcileAcme(DomainCertificate row, AcmeSettings settings, DateTimeOffset now)
+    private static DomainCertificate ReconcileAcme(DomainCertificate record, AcmeSettings settings, DateTimeOffset now)
     {
-        if (row.Spare is { } spare)
-            row = row with { Current = spare.NotAfter > now ? spare : row.Current, Spare = null };
-        if (row.Order is { } order && order.DirectoryUrl != settings.DirectoryUrl)
-            row = row with { Order = null };
-        if (CertificateSources.AcmeRefusal(settings, row.Host, row.Namespace) is { } refusal)
-            return Blocked(row, refusal, now);
-        if (!NeedsOrder(row, settings, now))
-            return row with { Failure = null };
-        return CertificateSources.StagingRefusal(settings, row, now) is { } reason ? Blocked(row, reason, now) : row;
+        if (record.Spare is { } spare)
+            record = record with { Current = spare.NotAfter > now ? spare : record.Current, Spare = null };
+        if (record.Order is { } order && order.DirectoryUrl != settings.DirectoryUrl)
+            record = record with { Order = null };
+        if (CertificateSources.AcmeRefusal(settings, record.Host, record.Namespace) is { } refusal)
+            return Blocked(record, refusal, now);
+        if (!NeedsOrder(record, settings, now))
+            return record with { Failure = null };
+        var stagingRefusal = CertificateSources.StagingRefusal(settings, record, now);
+        return stagingRefusal is null ? record : Blocked(record, stagingRefusal, now);
     }
 
     /// <summary>Marks the host as unused, and drops a certificate and key that were copied from a secret.</summary>
-    public static DomainCertificate Unused(DomainCertificate row) =>
-        (row.Current?.Source == CertificateSource.Secret ? row with { Current = row.Spare, Spare = null } : row) with
-        {
-            Source = CertificateSource.None,
-            IsRenewalRequested = false,
-            Failure = row.Failure?.RetryAt is null ? null : row.Failure,
-        };
+    public static DomainCertificate Unused(DomainCertificate record)
+    {
+        if (record.Current?.Source == CertificateSource.Secret)
+            record = record with { Current = record.Spare, Spare = null };
+        var failure = record.Failure?.RetryAt is null ? null : record.Failure;
+        return record with { Source = CertificateSource.None, IsRenewalRequested = false, Failure = failure };
+    }
 
-    public static bool NeedsOrder(DomainCertificate row, AcmeSettings settings, DateTimeOffset now) =>
-        row.Order is not null || NeedsCertificate(row, now)
-        // Trying the staging CA must not replace certificates that browsers trust.
-        || (row.Current!.Origin != settings.DirectoryUrl && settings.DirectoryUrl != AcmeSettings.LetsEncryptStaging);
+    public static bool NeedsOrder(DomainCertificate record, AcmeSettings settings, DateTimeOffset now) =>
+        record.Order is not null || NeedsCertificate(record, now)
+        // A change of CA needs a new order, but the staging CA must not replace certificates that browsers trust.
+        || (record.Current!.Origin != settings.DirectoryUrl
+            && settings.DirectoryUrl != AcmeSettings.LetsEncryptStaging);
 
-    public static bool NeedsCertificate(DomainCertificate row, DateTimeOffset now) =>
-        row.IsRenewalRequested || row.Current?.Source != row.Source || row.Current.RenewAt <= now;
+    public static bool NeedsCertificate(DomainCertificate record, DateTimeOffset now) =>
+        record.IsRenewalRequested || record.Current?.Source != record.Source || record.Current.RenewAt <= now;
 
-    public static DomainCertificate Issued(DomainCertificate row, IssuedCertificate certificate) => row with
+    public static DomainCertificate Issued(DomainCertificate record, IssuedCertificate certificate) => record with
     {
         Current = certificate,
-        Spare = certificate.Source == CertificateSource.Acme ? null : SpareOf(row),
+        Spare = certificate.Source == CertificateSource.Acme ? null : SpareOf(record),
         Order = null,
         Failure = null,
         IsRenewalRequested = false,
     };
 
-    public static DomainCertificate WithAttempt(DomainCertificate row, DateTimeOffset now) =>
-        row with { Attempts = [.. RecentAttempts(row, now), now] };
+    public static DomainCertificate WithAttempt(DomainCertificate record, DateTimeOffset now) =>
+        record with { Attempts = [.. RecentAttempts(record, now), now] };
 
-    public static IEnumerable<DateTimeOffset> RecentAttempts(DomainCertificate row, DateTimeOffset now) =>
-        row.Attempts.Where(at => at + AttemptWindow > now);
+    public static IEnumerable<DateTimeOffset> RecentAttempts(DomainCertificate record, DateTimeOffset now) =>
+        record.Attempts.Where(at => at + AttemptWindow > now);
 
     /// <summary>Records a failed order. The retry waits for both the backoff and the CA's rate limit.</summary>
     /// <param name="hint">why the leader cannot fetch the challenge; null if it can</param>
     public static DomainCertificate Failed(
-        DomainCertificate row, AcmeException error, string? hint, AcmeSettings settings, DateTimeOffset now)
+        DomainCertificate record, AcmeException error, string? hint, AcmeSettings settings, DateTimeOffset now)
     {
         // A change of the settings restarts the backoff.
-        var count = (row.Failure?.SettingsVersion == settings.Meta.Version ? row.Failure.Count : 0) + 1;
+        var count = (record.Failure?.SettingsVersion == settings.Meta.Version ? record.Failure.Count : 0) + 1;
         var rateLimitDelay = error.IsRateLimit ? Min(error.RetryAfter ?? TimeSpan.Zero, MaxRateLimit) : TimeSpan.Zero;
-        return row with
+        return record with
         {
-            Order = error.IsTransient && row.Order is { Failures: < MaxOrderFailures - 1 } order
+            Order = error.IsTransient && record.Order is { Failures: < MaxOrderFailures - 1 } order
                 ? order with { Failures = order.Failures + 1 }
                 : null,
             Failure = new CertificateFailure
@@ -116,7 +119,7 @@ internal static class CertificateRows
                 Error = hint is null ? error.Message : $"{hint}; {error.Message}",
                 At = now,
                 Count = count,
-                RetryAt = now + Max(BackoffDelay(count, error, row.Current?.NotAfter - now), rateLimitDelay),
+                RetryAt = now + Max(BackoffDelay(count, error, record.Current?.NotAfter - now), rateLimitDelay),
                 IsRateLimited = rateLimitDelay > TimeSpan.Zero,
                 IsUnreachable = hint is not null,
                 SettingsVersion = settings.Meta.Version,
@@ -137,26 +140,26 @@ internal static class CertificateRows
     }
 
     /// <summary>Records that the namespace is rate limited. Keeps the last error and the failure count.</summary>
-    public static DomainCertificate AtOrderLimit(DomainCertificate row, int limit, DateTimeOffset now)
+    public static DomainCertificate AtOrderLimit(DomainCertificate record, int limit, DateTimeOffset now)
     {
         var error = $"this namespace has reached its limit of {limit} orders in {AttemptWindow.Hours} hours; the order "
             + "starts when the limit allows it";
-        if (row.Failure is not { Count: > 0 } last)
-            return Blocked(row, error, now);
+        if (record.Failure is not { Count: > 0 } last)
+            return Blocked(record, error, now);
         // Clearing the retry time marks the limit as reported, so the message is added only once.
         return last.RetryAt is null
-            ? row
-            : row with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };
+            ? record
+            : record with { Failure = last with { Error = $"{error}; last error: {last.Error}", RetryAt = null } };
     }
 
     /// <summary>Records a failure that retrying cannot fix, so it has no retry time.</summary>
-    public static DomainCertificate Blocked(DomainCertificate row, string error, DateTimeOffset now) =>
-        row.Failure?.Error == error ? row : row with { Failure = new CertificateFailure { Error = error, At = now } };
+    public static DomainCertificate Blocked(DomainCertificate record, string error, DateTimeOffset now) =>
+        record.Failure?.Error == error ? record : record with { Failure = new() { Error = error, At = now } };
 
-    private static IssuedCertificate? SpareOf(DomainCertificate row) =>
-        row.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
-            ? row.Current
-            : row.Spare;
+    private static IssuedCertificate? SpareOf(DomainCertificate record) =>
+        record.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
+            ? record.Current
+            : record.Spare;
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 

@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>ACME renewal information, RFC 9773. Pure.</summary>
+/// <summary>Schedules a renewal in the window that the CA suggests (ACME Renewal Info, RFC 9773). Pure.</summary>
 internal static class RenewalWindows
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromHours(6);
@@ -27,10 +27,10 @@ internal static class RenewalWindows
     /// <param name="response">null if the request failed</param>
     /// <param name="random">in [0, 1)</param>
     public static IssuedCertificate Apply(
-        DomainCertificate row, AcmeResponse? response, double random, DateTimeOffset now)
+        DomainCertificate record, AcmeResponse? response, double random, DateTimeOffset now)
     {
         var period = Math.Clamp((response?.RetryAfter ?? CheckPeriod).Ticks, MinPeriod.Ticks, MaxPeriod.Ticks);
-        var current = row.Current! with { RenewalCheckAt = now.AddTicks(period) };
+        var current = record.Current! with { RenewalCheckAt = now.AddTicks(period) };
         var window = response?.Json["suggestedWindow"] ?? default;
         if (TimeOf(window["start"]) is not { } start || TimeOf(window["end"]) is not { } end || end <= start)
             return current;
@@ -39,7 +39,7 @@ internal static class RenewalWindows
         var lifetime = current.NotAfter - current.NotBefore;
         var latest = current.NotAfter - lifetime / 10; // leaves time for retries
         var minAge = MinAge < lifetime / 3 ? MinAge : lifetime / 3; // less for a short-lived certificate
-        var earliest = row.Attempts.IsEmpty ? now : row.Attempts[^1] + minAge; // counted from the last order
+        var earliest = record.Attempts.IsEmpty ? now : record.Attempts[^1] + minAge; // counted from the last order
         var chosen = start + (end - start) * random;
         chosen = chosen > latest ? latest : chosen;
         return current with { RenewAt = chosen < earliest ? earliest : chosen, HasRenewalWindow = true };

@@ -9,10 +9,9 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// <summary>
 /// Avoids downtime while a gateway domain moves between two services of a stack. Docker's client, and clients before
 /// version 0.5, need several requests for that, and a deployment may have to remove the old owner first.
-/// In phase 1, the domain has no owner, and nodes keep serving the old routes.
-/// In phase 2, a new owner has the domain, and nodes queue requests until one of its tasks is listening.
+/// While the domain has no owner, nodes keep serving the old routes. Once it has a new owner, nodes queue its requests
+/// until one of that service's tasks is listening.
 /// </summary>
-/// <param name="HasNewOwner">false in phase 1, true in phase 2</param>
 internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
 {
     /// <summary>How long the old routes are served if no service takes over the domain.</summary>
@@ -27,19 +26,22 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
     {
         var next = SortedMap<DomainHandover>.Empty.ToBuilder();
         foreach (var (id, handover) in before.Handovers)
-            if (handover.HasNewOwner && handover.IsActive(now) && AwaitsListeningTask(state, new(id)))
+            if (handover.HasNewOwner && handover.IsActive(now) && AwaitsListeningTask(state, new ServiceId(id)))
                 next[id] = handover;
         // The gateway may have to release a port that is newly published, so the old routes are not kept in that case.
-        var hasNewPorts = new Lazy<bool>(() => changed.Any(id => (state.Service(new(id))?.IngressPorts ?? [])
-            .Except(before.State.Service(new(id))?.IngressPorts ?? []).Any()));
+        var hasNewPorts = new Lazy<bool>(() => changed.Any(id => PublishesNewPort(new ServiceId(id))));
         foreach (var moves in MovesOf(before, changed, state).GroupBy(move => (move.From.Namespace, move.From.Stack)))
-            foreach (var (id, handover) in OfStack([.. moves], before, state, now, hasNewPorts))
+            foreach (var (id, handover) in HandoversInStack([.. moves], before, state, now, hasNewPorts))
                 next[id] = handover;
         return next.ToImmutable();
+
+        bool PublishesNewPort(ServiceId id) =>
+            (state.Service(id)?.IngressPorts ?? []).Except(before.State.Service(id)?.IngressPorts ?? []).Any();
     }
 
-    /// <summary>Phase 1 applies to old and new owners. Phase 2 applies only to new owners that are starting.</summary>
-    private static IEnumerable<(string Id, DomainHandover Handover)> OfStack(
+    /// <summary>While the stack's routes wait for an owner, all its old and new owners get a handover. Afterwards, only
+    /// the new owners that are still starting get one.</summary>
+    private static IEnumerable<(string Id, DomainHandover Handover)> HandoversInStack(
         List<RouteMove> moves, RouteTable before, StateSnapshot state, DateTimeOffset now, Lazy<bool> hasNewPorts)
     {
         var (ns, stack) = (moves[0].From.Namespace, moves[0].From.Stack);
@@ -47,16 +49,16 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         var ownersInStack = newOwners.FindAll(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
         var staysInStack = ownersInStack.Count == newOwners.Count;
         var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
-        var phase1 = ContinueOrBeginPhase1(ids, before, now);
+        var ownerWait = ContinueOrBeginWait(ids, before, now);
         var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
-        if (AwaitsOwner(moves, isDeploying) && phase1.IsActive(now) && staysInStack && !hasNewPorts.Value)
-            return ids.Select(id => (id, phase1));
+        if (AwaitsOwner(moves, isDeploying) && ownerWait.IsActive(now) && staysInStack && !hasNewPorts.Value)
+            return ids.Select(id => (id, ownerWait));
         return ownersInStack.Where(owner => AwaitsListeningTask(state, owner.Id))
             .Select(owner => (owner.Key, new DomainHandover(now, HasNewOwner: true)));
     }
 
-    /// <summary>Reuses a phase 1 that is in progress, so that further changes do not restart its timeout.</summary>
-    private static DomainHandover ContinueOrBeginPhase1(List<string> ids, RouteTable before, DateTimeOffset now) =>
+    /// <summary>Reuses a wait that is in progress, so that further changes do not restart its timeout.</summary>
+    private static DomainHandover ContinueOrBeginWait(List<string> ids, RouteTable before, DateTimeOffset now) =>
         ids.Select(id => before.Handovers.GetValueOrDefault(id))
             .FirstOrDefault(existing => existing is { HasNewOwner: false }) ?? new(now, HasNewOwner: false);
 
@@ -73,8 +75,8 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool HasNewOwner)
         var index = RouteIndex.Of(state);
         foreach (var id in changed)
         {
-            if (before.Routes.Services.GetValueOrDefault(id)?.Service is not
-                { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes } oldOwner)
+            var oldOwner = before.Routes.Services.GetValueOrDefault(id)?.Service;
+            if (oldOwner is not { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes })
                 continue;
             var service = state.Service(oldOwner.Id);
             var ownRoutes = (service is null ? [] : GatewayOptions.RoutesOf(RouteTakeovers.ServedSpec(state, service)))

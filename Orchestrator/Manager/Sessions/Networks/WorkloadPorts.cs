@@ -2,7 +2,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Routing for Kubernetes workloads. Services define their ports, which can change without new pods.</summary>
+/// <summary>Port routing for the tasks of Kubernetes workloads. Their published ports come from Kubernetes Services,
+/// so the ports can change without replacing the tasks.</summary>
 internal static class WorkloadPorts
 {
     /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>
@@ -11,8 +12,8 @@ internal static class WorkloadPorts
         if (!WorkloadUpdates.AppliesTo(service.Spec))
             return state.SpecOf(task).Endpoint?.Ports ?? [];
         // An update may change the image and its target port together, so old tasks keep the old ports until it ends.
-        if (service.UpdateStatus is { From: { } before } and ({ IsInProgress: true } or { IsPaused: true })
-            && state.Revision(service.Id, before)?.Spec.Endpoint is { } endpoint)
+        if (service.UpdateStatus is { From: { } oldRevision } update && (update.IsInProgress || update.IsPaused)
+            && state.Revision(service.Id, oldRevision)?.Spec.Endpoint is { } endpoint)
             return endpoint.Ports.AddRange(service.IngressPorts);
         return service.IngressPorts;
     }

@@ -14,7 +14,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
 
     private ImmutableHashSet<FileId> _known = [.. known];
 
-    /// <summary>The tasks at the last comparison; null before the first.</summary>
+    /// <summary>The node's tasks when <see cref="Next"/> last compared them; null before the first call.</summary>
     private TaskMap? _tasks;
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
@@ -31,13 +31,12 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         var removed = _known.Except(needed.Select(file => file.Id));
         var missing = needed.Where(file => !_known.Contains(file.Id)).ToList();
         _known = [.. needed.Select(file => file.Id)];
-        return
-        [
-            .. removed.IsEmpty
-                ? Array.Empty<TaskFileSet>()
-                : [new() { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] }],
-            .. missing.Chunk(MaxPerFrame).Select(chunk => new TaskFileSet { Put = [.. chunk.Select(ContentOf)] }),
-        ];
+        var frames = ImmutableArray.CreateBuilder<TaskFileSet>();
+        if (!removed.IsEmpty)
+            frames.Add(new TaskFileSet { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] });
+        foreach (var chunk in missing.Chunk(MaxPerFrame))
+            frames.Add(new TaskFileSet { Put = [.. chunk.Select(ContentOf)] });
+        return frames.ToImmutable();
     }
 
     private static bool NeedsFiles(ServiceTask task) =>

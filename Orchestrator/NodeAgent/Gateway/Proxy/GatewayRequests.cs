@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Routes a request for a domain, and applies the route's redirects and access rules.</summary>
+/// <summary>In the ingress proxy, matches a request to a route and applies its redirects and access rules.</summary>
 internal static class GatewayRequests
 {
     private const string ChallengePath = "/.well-known/acme-challenge/";
@@ -17,20 +17,20 @@ internal static class GatewayRequests
 
     /// <returns>the proxy's own response; null if the request is to be forwarded to a task</returns>
     public static ValueTask<LocalReply?> AdmitAsync(
-        Exchange exchange, ProxyTable table, HealthEndpoint health, HeldRequests held)
+        Exchange exchange, ProxyTable table, HealthEndpoint health, HeldRequests queue)
     {
         if (health.IsHealthCheck(exchange, table))
             return health.RespondAsync(table);
         var reply = MatchRoute(exchange, table);
-        return reply is null && exchange.Route!.Rules.RequiresAuth ? AuthenticateAsync(exchange, held) : new(reply);
+        return reply is null && exchange.Route!.Rules.RequiresAuth ? AuthenticateAsync(exchange, queue) : new(reply);
     }
 
-    private static async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests held)
+    private static async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests queue)
     {
         var rules = exchange.Route!.Rules;
         if (rules.BasicAuth is { } basic && await basic.AuthenticateAsync(exchange) is { } refusal)
             return refusal;
-        return rules.ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, held) : null;
+        return rules.ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, queue) : null;
     }
 
     private static LocalReply? MatchRoute(Exchange exchange, ProxyTable table)
@@ -64,8 +64,8 @@ internal static class GatewayRequests
     private static LocalReply? ApplyRules(
         Exchange exchange, ProxyTable table, GatewayRoute route, ReadOnlySpan<char> host, bool isChallenge)
     {
-        // A task may serve the challenges of a name whose certificate it obtains itself. A browser must never be
-        // asked for a password without TLS.
+        // ACME challenges are not redirected, so a task can obtain its own certificate. A route with authentication
+        // redirects them anyway, because a browser must never be asked for a password without TLS.
         var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None
             && (!isChallenge || route.Rules.RequiresAuth);
         if (route.Spec.RedirectTo.Length > 0)
@@ -89,7 +89,8 @@ internal static class GatewayRequests
         return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
     }
 
-    /// <summary>A client that used another port came through NAT or a proxy, which has the standard ports.</summary>
+    /// <summary>The redirect names the gateway's port only if the client connected to that port. Any other client came
+    /// through NAT or a proxy, which listens on the standard ports.</summary>
     private static LocalReply Redirect(Exchange exchange, ProxyTable table, ReadOnlySpan<char> host, bool toHttps)
     {
         var port = "";

@@ -8,7 +8,6 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 internal sealed record PolicedTask(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
-    /// <summary>A placeholder for the service of a task that the managers do not list.</summary>
     private static readonly ServiceId UnknownService = new("unlisted");
 
     private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
@@ -29,7 +28,7 @@ internal sealed record PolicedTask(
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
         }
 
-        // A task that this node has prepared, but that the managers do not list, keeps its last policy.
+        // A task that this node has set up, but that the managers' state does not list, keeps its last policy.
         var unlisted = desired.Joining.Values
             .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))

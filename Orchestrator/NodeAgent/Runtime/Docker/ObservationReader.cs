@@ -5,7 +5,8 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Maps engine container data to an observation; null if the container is not this cluster's.</summary>
+/// <summary>Maps Docker's inspect and list responses to the agent's view of a container. The result is null if the
+/// container does not belong to this cluster.</summary>
 internal static class ObservationReader
 {
     private const string IPv4Any = "0.0.0.0";
@@ -17,24 +18,24 @@ internal static class ObservationReader
             ContainerLabels.Owner(details.Config?.Labels, cluster) is not { } task)
             return null;
         var startedAt = EngineTime.Parse(state.StartedAt);
-        var phase = Phase(state.Status, startedAt is not null);
-        return new ContainerObservation(id, task, phase)
+        var containerState = ToContainerState(state.Status, startedAt is not null);
+        return new ContainerObservation(id, task, containerState)
         {
             NameInPod = ContainerLabels.NameInPodOf(details.Config?.Labels, task),
-            Pid = phase == ContainerState.Running ? (int)state.Pid : 0,
-            ExitCode = phase == ContainerState.Exited ? (int)state.ExitCode : null,
+            Pid = containerState == ContainerState.Running ? (int)state.Pid : 0,
+            ExitCode = containerState == ContainerState.Exited ? (int)state.ExitCode : null,
             OutOfMemory = state.OOMKilled,
             Health = Health(state.Health?.Status),
             HealthOutput = HealthOutput(state.Health),
             Error = state.Error ?? "",
             StartedAt = startedAt,
-            FinishedAt = phase == ContainerState.Exited ? EngineTime.Parse(state.FinishedAt) : null,
+            FinishedAt = containerState == ContainerState.Exited ? EngineTime.Parse(state.FinishedAt) : null,
             Ports = Ports(details.NetworkSettings?.Ports),
             Exposed =
             [
                 .. (details.Config?.ExposedPorts?.Keys ?? Enumerable.Empty<string>()).Select(key => key.Split('/'))
                     .Where(port => PortNames.Parse(port.ElementAtOrDefault(1)) == PortProtocol.Tcp)
-                    .Select(port => Number(port[0])).Where(number => number > 0).Order(),
+                    .Select(port => ParsePort(port[0])).Where(number => number > 0).Order(),
             ],
             AnonymousVolumes = AnonymousVolumes(details.Mounts),
             Tty = details.Config?.Tty ?? false,
@@ -46,7 +47,7 @@ internal static class ObservationReader
     {
         if (summary.ID is not { Length: > 0 } id || ContainerLabels.Owner(summary.Labels, cluster) is not { } task)
             return null;
-        return new ContainerObservation(id, task, Phase(summary.State, wasStarted: true))
+        return new ContainerObservation(id, task, ToContainerState(summary.State, wasStarted: true))
         {
             NameInPod = ContainerLabels.NameInPodOf(summary.Labels, task),
             Health = HealthOfStatus(summary.Status ?? ""),
@@ -61,7 +62,7 @@ internal static class ObservationReader
         (mounts ?? []).Where(mount => mount is { Type: "volume", Name.Length: 64, Destination: not null }
             && mount.Name.All(char.IsAsciiHexDigitLower)).Select(mount => mount.Destination!).ToImmutableArray();
 
-    private static ContainerState Phase(string? status, bool wasStarted) => status switch
+    private static ContainerState ToContainerState(string? status, bool wasStarted) => status switch
     {
         "created" => ContainerState.Created,
         "running" or "paused" or "restarting" => ContainerState.Running,
@@ -97,7 +98,7 @@ internal static class ObservationReader
         from port in ports ?? ImmutableDictionary<string, IList<Engine.PortBinding>>.Empty
         from binding in port.Value ?? []
         let key = port.Key.Split('/')
-        select Port(Number(key[0]), key.ElementAtOrDefault(1), Number(binding.HostPort), binding.HostIP));
+        select Port(ParsePort(key[0]), key.ElementAtOrDefault(1), ParsePort(binding.HostPort), binding.HostIP));
 
     public static ImmutableArray<PortConfig> Ports(IList<Engine.PortSummary> ports) =>
         Distinct(ports.Select(port => Port(port.PrivatePort, port.Type, port.PublicPort ?? 0, port.IP)));
@@ -131,7 +132,7 @@ internal static class ObservationReader
         return new BoundPort(config, address == IPv6Any);
     }
 
-    private static uint Number(string? text) =>
+    private static uint ParsePort(string? text) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     private sealed record BoundPort(PortConfig Config, bool IsIPv6Any);

@@ -5,10 +5,8 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 internal sealed record ServiceMove(
     OldService Old, ServiceSpecDto Spec, CutoverRecord Record, IReadOnlyList<string> DataHosts);
 
-/// <summary>
-/// Plans the cutover (migration) from Docker Swarm ("old") to swarmnet ("new") for units that move together. A unit is
-/// a stack, or a service outside a stack. After an interruption, a new plan contains the remaining steps.
-/// </summary>
+/// <summary>Plans the cutover (migration) from Docker Swarm ("old") to swarmnet ("new") for units that move together. A
+/// unit is a stack, or a service outside a stack. After an interruption, a new plan has the remaining steps.</summary>
 internal sealed class CutoverPlan
 {
     private readonly ImportState _state;
@@ -108,8 +106,8 @@ internal sealed class CutoverPlan
         };
         if (!record.HasLeftSwarm) // a service that is still in Swarm starts over at the first phase
             record = record with { Phase = CutoverPhase.Stopping, SlotNodes = data.SlotNodesOf(service), Removed = [] };
-        Services.Add(new(
-            service, new SpecTranslation(_state, service, Findings).Translate(data), record, data.HostsOf(service)));
+        var spec = new SpecTranslation(_state, service, Findings).Translate(data);
+        Services.Add(new ServiceMove(service, spec, record, data.HostsOf(service)));
     }
 
     /// <summary>Explains why the units move together, and reports their links to units that stay in Swarm.</summary>

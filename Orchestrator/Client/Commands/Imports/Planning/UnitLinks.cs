@@ -23,7 +23,7 @@ internal static partial class UnitLinks
         return [.. NetworkLinks(state.Old, services).Concat(DataLinks(state.New, services)).Distinct()];
     }
 
-    /// <summary>Partitions the units, so that linked ones are in one group.</summary>
+    /// <summary>Partitions the units into connected components: linked units are in the same group.</summary>
     public static List<List<string>> Groups(IEnumerable<string> units, ImmutableArray<UnitLink> links)
     {
         var (remaining, groups) = (units.Distinct().ToList(), new List<List<string>>());
@@ -58,10 +58,9 @@ internal static partial class UnitLinks
             {
                 // A word in a service's env, command or configs that names another unit's service is a dependency.
                 var words = WordsOf(caller, old);
-                words.ExceptWith(network.Where(x => x.Service.CutoverUnit == caller.CutoverUnit)
-                    .SelectMany(x => x.Names));
-                foreach (var (other, names) in network
-                    .Where(member => member.Service.CutoverUnit != caller.CutoverUnit))
+                var inCallersUnit = network.ToLookup(member => member.Service.CutoverUnit == caller.CutoverUnit);
+                words.ExceptWith(inCallersUnit[true].SelectMany(member => member.Names));
+                foreach (var (other, names) in inCallersUnit[false])
                     if (names.FirstOrDefault(words.Contains) is { } name)
                         yield return new(caller.CutoverUnit, other.CutoverUnit, ImportRisks.Dependency,
                             $"{caller.Name} refers to {name} on network {network.Key}");

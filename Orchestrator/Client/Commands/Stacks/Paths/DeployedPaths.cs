@@ -5,11 +5,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>
-/// Describes how a deployed stack mounts its project paths, which are mount sources relative to the Compose file. Each
-/// is a volume, an upload (a secret that holds the local files), or a bind mount, whose node is in
-/// <see cref="Bindings"/>. Every <c>name</c> parameter, except a service's, is a project path such as <c>./data</c>.
-/// </summary>
+/// <summary>Describes how a deployed stack mounts its project paths: mount sources that are relative to the Compose
+/// file, such as <c>./data</c>. Each is deployed as a volume, as an upload (a secret that contains the local files), or
+/// as a bind mount. <see cref="Bindings"/> records which node has each bind-mounted path.</summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
@@ -23,7 +21,8 @@ internal sealed class DeployedPaths(
         from container in spec.TaskTemplate.Containers()
         from secret in container.Secrets ?? []
         where IsUpload(secret)
-        select (spec, secret)).ToLookup(use => use.secret.SecretName, use => (use.spec.Name, use.secret.File!));
+        select (spec, secret))
+        .ToLookup(upload => upload.secret.SecretName, upload => (upload.spec.Name, upload.secret.File!));
 
     public BoundPathsDto Bindings => bindings;
 
@@ -55,10 +54,10 @@ internal sealed class DeployedPaths(
 
     public bool HasVolume(string volume) => _volumes.Contains(volume) || _mountSources.Contains(volume);
 
-    public bool HasVolumeForPath(string name) => VolumeOf(name) is not null;
+    public bool HasVolumeForPath(string path) => VolumeOf(path) is not null;
 
-    public string? VolumeOf(string name) =>
-        Array.Find([PathNames.FileVolumeOf(stack, name), PathNames.VolumeOrSecretOf(stack, name)], HasVolume);
+    public string? VolumeOf(string path) =>
+        Array.Find([PathNames.FileVolumeOf(stack, path), PathNames.VolumeOrSecretOf(stack, path)], HasVolume);
 
     /// <returns>the project path whose volume the service mounts at this target; null if there is none</returns>
     public string? VolumePathAt(string service, string target)
@@ -77,22 +76,22 @@ internal sealed class DeployedPaths(
         .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
 
     /// <summary>The targets at which services mount the upload of a path.</summary>
-    /// <param name="service">null for all</param>
-    public IEnumerable<FileTargetDto> UploadsOf(string name, string? service = null) =>
-        _uploadsBySecret[PathNames.VolumeOrSecretOf(stack, name)]
-            .Where(use => service is null || use.Service == service).Select(use => use.Target);
+    /// <param name="service">null for all services</param>
+    public IEnumerable<FileTargetDto> UploadsOf(string path, string? service = null) =>
+        _uploadsBySecret[PathNames.VolumeOrSecretOf(stack, path)]
+            .Where(upload => service is null || upload.Service == service).Select(upload => upload.Target);
 
-    public bool IsInUse(string name) => UploadsOf(name).Any()
-        || _mountSources.Contains(PathNames.VolumeOrSecretOf(stack, name))
-        || _mountSources.Contains(PathNames.FileVolumeOf(stack, name))
-        || _uploadsBySecret.Contains(PathNames.EmptyFolderOf(stack, name));
+    public bool IsInUse(string path) => UploadsOf(path).Any()
+        || _mountSources.Contains(PathNames.VolumeOrSecretOf(stack, path))
+        || _mountSources.Contains(PathNames.FileVolumeOf(stack, path))
+        || _uploadsBySecret.Contains(PathNames.EmptyFolderOf(stack, path));
 
     /// <summary>The project paths that have a volume, and equal, contain or lie inside one of the given ones.</summary>
-    public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> names)
+    public List<string> OverlappingVolumePaths(IReadOnlyCollection<string> paths)
     {
         var existing = _volumes.Select(volume => PathNames.Decode(stack, volume)).OfType<string>();
-        var candidates = names.SelectMany(PathNames.WithParents).Union(MountedVolumePaths).Union(existing);
-        return [.. candidates.Where(HasVolumeForPath).Where(path => names.Any(name => PathNames.Overlap(name, path)))];
+        var candidates = paths.SelectMany(PathNames.WithParents).Union(MountedVolumePaths).Union(existing);
+        return [.. candidates.Where(HasVolumeForPath).Where(path => paths.Any(own => PathNames.Overlap(own, path)))];
     }
 
     /// <summary>The deployed bind mounts that correspond to the plan's project paths.</summary>
@@ -137,6 +136,6 @@ internal sealed class DeployedPaths(
             .OfType<string>().Select(subfolder => Path.Join(path, subfolder)));
 
     /// <summary><c>./../app/data</c> becomes <c>/app/data</c>.</summary>
-    private static string SuffixOf(string name) =>
-        string.Concat(name.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part));
+    private static string SuffixOf(string path) =>
+        string.Concat(path.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part));
 }

@@ -6,13 +6,11 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// <summary>
 /// Replaces the bind mounts of paths that are relative to the Compose file, because the nodes lack those files.
 /// A path that tasks write to becomes a volume, which is populated with the local files. Any other path becomes an
-/// upload: a secret that holds the local files and is mounted read-only.
-/// A <see cref="PathUse"/> is one original bind mount, and a <see cref="PathRoot"/> is one resulting volume or upload.
-/// A <c>name</c> is a relative path, such as <c>./data</c>.
+/// upload: a secret that contains the local files and is mounted read-only.
 /// </summary>
-internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
+/// <param name="bindMounts">the bind mounts to replace. Their names are relative paths, such as <c>./data</c></param>
+internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> bindMounts)
 {
-    /// <summary>The advice for a volume that cannot be filled with the local files.</summary>
     public const string PopulateHint =
         "If the image has these files, remove the mount. If tasks only read them, add :ro. "
         + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
@@ -29,7 +27,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
 
     private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
 
-    private readonly List<PathRoot> _roots = [];
+    private readonly List<PathRoot> _roots = []; // the resulting volumes and uploads
     private readonly List<PathMount> _mounts = [];
     private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
     private readonly List<(PathRoot Root, ComposeProblem Error)> _rejections = [];
@@ -55,9 +53,9 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     {
         KeepExistingVolumes();
         AddVolumesForWriters();
-        foreach (var name in uses.Select(use => use.Name).Distinct().Where(name => EnclosingVolume(name) is null))
+        foreach (var name in bindMounts.Select(use => use.Name).Distinct().Where(name => EnclosingVolume(name) is null))
             _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
-        _mounts.AddRange(uses.SelectMany(MountsFor));
+        _mounts.AddRange(bindMounts.SelectMany(MountsFor));
         foreach (var group in _mounts.GroupBy(mount => mount.Root))
             if (SecretFor(group.Key, [.. group]) is { } secret)
                 _secrets[group.Key] = secret;
@@ -73,15 +71,16 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             throw ComposeFiles.ErrorOf(ExitCode.Usage, errors, areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
             run.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
-        foreach (var use in uses)
+        foreach (var use in bindMounts)
             use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
         foreach (var mount in _mounts)
             mount.AddToContainer(_secrets.GetValueOrDefault(mount.Root)?.Name, OwnerOf(mount));
-        var sources = uses.Select(use => use.Source).ToHashSet();
+        var sources = bindMounts.Select(use => use.Source).ToHashSet();
         return plan with
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
-            PopulatedVolumes = [.. _roots.Where(one => one.Tree.HasFiles).Select(one => one.Volume).OfType<string>()],
+            PopulatedVolumes =
+                [.. _roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -96,7 +95,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>Visits the innermost paths first, because reading a folder skips the volumes inside it.</summary>
     private void KeepExistingVolumes()
     {
-        foreach (var name in deployed.OverlappingVolumePaths([.. uses.Select(use => use.Name)])
+        foreach (var name in deployed.OverlappingVolumePaths([.. bindMounts.Select(use => use.Name)])
             .OrderByDescending(PathNames.DepthOf))
         {
             var tree = Read(name);
@@ -104,7 +103,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
                 continue;
             if (deployed.HasVolume(PathNames.FileVolumeOf(plan.Name, name)))
                 AddVolume(name, tree, isFile: true);
-            else if (!tree.IsFile) // a folder volume for a file dates from when that file was missing
+            else if (!tree.IsFile) // ignore a folder volume that was created while this file was missing
                 AddVolume(name, tree, isFile: false);
         }
     }
@@ -112,7 +111,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>Visits the outermost paths first, because a nested path shares the volume that encloses it.</summary>
     private void AddVolumesForWriters()
     {
-        foreach (var writers in uses.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
+        foreach (var writers in bindMounts.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
             .OrderBy(group => PathNames.DepthOf(group.Key)))
         {
             if (EnclosingVolume(writers.Key) is not null)
@@ -126,15 +125,16 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>A volume's path becomes an upload when all its writers add <c>:ro</c>. The volume is kept.</summary>
     private bool BecomesUpload(string name, LocalTree tree)
     {
-        var (mounts, volume) = (uses.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
-        var isWritten = uses.Exists(use => !use.Mount.ReadOnly && PathNames.RelativePath(use.Name, name) is not null);
+        var (mounts, volume) = (bindMounts.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
+        var isWritten = bindMounts.Exists(
+            use => !use.Mount.ReadOnly && PathNames.RelativePath(use.Name, name) is not null);
         if (mounts.Count == 0 || isWritten)
             return false;
         if (!deployed.IsMounted(volume)) // an earlier deployment may have converted the path already
             return deployed.UploadsOf(name).Any();
         var writers = deployed.NamesOfServicesWriting(volume).ToList();
         var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any();
-        var nestedWriterNeedsVolume = uses.Exists(use => !use.Mount.ReadOnly
+        var nestedWriterNeedsVolume = bindMounts.Exists(use => !use.Mount.ReadOnly
             && PathNames.RelativePath(name, use.Name) is { Length: > 0 } && !deployed.HasVolumeForPath(use.Name));
         if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
             return false;
@@ -165,7 +165,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// path that was moved keeps its old name.</summary>
     private LocalTree Read(string name)
     {
-        var use = uses.Where(item => PathNames.Overlap(item.Name, name))
+        var use = bindMounts.Where(item => PathNames.Overlap(item.Name, name))
             .MinBy(item => Math.Abs(PathNames.DepthOf(item.Name) - PathNames.DepthOf(name)))!;
         var relative = PathNames.RelativePath(use.Name, name)
             ?? string.Join('/', PathNames.RelativePath(name, use.Name)!.Split('/').Select(_ => ".."));
@@ -199,7 +199,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         AddNoteOrWarning(root, mounts, mayHaveData, isUploaded: earlier is not null);
         if (HasNothingToUpload(root, isUploaded: earlier is not null))
             return earlier;
-        // A volume that started without an upload never gets one.
+        // A volume that is already in use without an upload is never populated later.
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
             ReportUnpopulatedVolume(root, location);
@@ -216,7 +216,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         return earlier;
     }
 
-    /// <summary>If true, any earlier upload is kept.</summary>
+    /// <summary>Whether the local path is missing or empty, so that any earlier upload is kept.</summary>
     private static bool HasNothingToUpload(PathRoot root, bool isUploaded) => root.Volume is null
         ? isUploaded && root.Tree is { Root: null, Problem: null } // the path does not exist on this host
         : root.Tree.IsEmpty || (isUploaded && !root.Tree.HasFiles);

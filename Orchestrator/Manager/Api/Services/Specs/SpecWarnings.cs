@@ -34,7 +34,7 @@ internal static class SpecWarnings
 
     private static void AddOptionWarnings(ServiceSpec spec, List<string> warnings)
     {
-        if (HasSetting(spec, "reschedule:", "com.docker.swarm.reschedule-policies"))
+        if (HasEnvOrLabel(spec, "reschedule:", "com.docker.swarm.reschedule-policies"))
             warnings.Add(
                 "the classic Swarm setting 'reschedule:' has no effect; tasks of a lost node are always replaced");
         warnings.AddRange(LabelWarnings.Of(spec));
@@ -61,18 +61,18 @@ internal static class SpecWarnings
                 warnings.Add($"container {podContainer.Name}: the stop grace period has no effect; all containers stop "
                     + "within that of the main container");
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
-        if (spec.Template.AllContainers().SelectMany(item => item.Command.Concat(item.Args)).Any(HasPlaceholder))
+        if (spec.Template.AllContainers().SelectMany(item => item.Command.Concat(item.Args)).Any(HasGoTemplate))
             warnings.Add("templates such as {{.Task.Slot}} are not expanded in a command: put the template into an "
                 + "environment variable, and let a shell read that");
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
-        var isSingle = spec.Mode is { Kind: ModeKind.Replicated, Replicas: <= 1 }
+        var isSingleStackTask = spec.Mode is { Kind: ModeKind.Replicated, Replicas: <= 1 }
             && spec.Labels.ContainsKey(StackLabels.Namespace);
-        if (!isSingle && spec.Template.Container.Health is not null && ChecksHealthByName(spec))
+        if (!isSingleStackTask && spec.Template.Container.Health is not null && ChecksHealthByName(spec))
             warnings.Add("the health check calls the service by its name, so another task may pass it for a broken "
                 + "task: call localhost instead");
     }
 
-    /// <summary>Empty when everything takes effect at once.</summary>
+    /// <returns>empty if every setting takes effect at once</returns>
     public static string Of(NetworkSpec spec, StateSnapshot state)
     {
         List<string> warnings = [];
@@ -113,7 +113,7 @@ internal static class SpecWarnings
         return hosts.Intersect(spec.Template.Networks.SelectMany(joined => joined.Aliases).Append(spec.Name)).Any();
     }
 
-    private static bool HasPlaceholder(string text) =>
+    private static bool HasGoTemplate(string text) =>
         text.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
 
     private static bool CoversBridge(string text)
@@ -122,7 +122,7 @@ internal static class SpecWarnings
         return range.PrefixLength > 0 && range.Contains(DefaultBridge.BaseAddress);
     }
 
-    private static bool HasSetting(ServiceSpec spec, string entry, string label) =>
+    private static bool HasEnvOrLabel(ServiceSpec spec, string envPrefix, string label) =>
         spec.Labels.ContainsKey(label) || spec.Template.Container.Labels.ContainsKey(label)
-        || spec.Template.Container.Env.Any(text => text.StartsWith(entry, StringComparison.Ordinal));
+        || spec.Template.Container.Env.Any(text => text.StartsWith(envPrefix, StringComparison.Ordinal));
 }
