@@ -6,6 +6,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
+/// <summary>Polls services and their tasks while the CLI waits for them to converge.</summary>
 internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
 {
     private const int PollsBetweenNodeLists = 5;
@@ -24,12 +25,11 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         return Observe(service, tasks.Current, tasks.Outdated);
     }
 
-    /// <param name="label">a label filter that selects the services and their tasks</param>
     public async Task<IReadOnlyList<Observation>> ReadAllAsync(
-        KeyValuePair<string, string> label, CancellationToken ct)
+        KeyValuePair<string, string> labelFilter, CancellationToken ct)
     {
-        var services = await run.Api.ListServicesAsync(FilterSyntax.ToJson([label]), withStatus: false, ct);
-        var tasks = await ReadTasksAsync(label, ct);
+        var services = await run.Api.ListServicesAsync(FilterSyntax.ToJson([labelFilter]), withStatus: false, ct);
+        var tasks = await ReadTasksAsync(labelFilter, ct);
         var current = tasks.Current.ToLookup(task => task.ServiceId);
         var outdated = tasks.Outdated.ToLookup(task => task.ServiceId);
         return [.. services.Select(service => Observe(service, [.. current[service.Id]], outdated[service.Id]))];
@@ -47,7 +47,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         return new TaskLists(current, [.. outdated.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
 
-    /// <summary>A node may know more about an image than the managers did when the spec was stored.</summary>
+    /// <summary>Shows new task warnings. A node may find image problems that the managers could not see.</summary>
     private void ShowWarnings(IEnumerable<TaskDto> tasks)
     {
         var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(run.ShownWarnings).ToList();
@@ -71,7 +71,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
             _ => (ServiceKind.Replicated, mode?.Replicated?.Replicas ?? 1),
         };
         var iteration = service.JobStatus?.JobIteration.Index;
-        var last = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
+        var currentRun = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
         return new Observation(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
         {
             UpdateState = service.UpdateStatus?.State ?? "",
@@ -80,8 +80,8 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
                 ?? LegacyErrors.UpdateCodeOf(service.UpdateStatus?.Message ?? ""),
             IsCanary = service.UpdateStatus?.Canary > 0,
             FirstRunAt = iteration == 0 ? service.JobStatus?.NextExecution : null,
-            Outcome = last?.Outcome ?? "",
-            OutcomeMessage = last?.Message ?? "",
+            Outcome = currentRun?.Outcome ?? "",
+            OutcomeMessage = currentRun?.Message ?? "",
             Tasks = tasks.Where(task => iteration is null || (task.JobIteration?.Index ?? 0) == iteration)
                 .Select(Observe).ToList(),
             Nodes = nodes.Where(node => node.Status.State != "down")

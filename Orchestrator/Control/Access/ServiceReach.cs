@@ -24,17 +24,17 @@ public static class ServiceReach
         if (node.Runtime == NodeDescription.ProcessRuntime)
             yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
-        // Volumes with driver options count as host access. The agent already denies them to a restricted task, so no
-        // permission is required for such a task. Otherwise its author could not fix the service.
+        // A volume with driver options counts as host access. A task with the NoHostVolumes restriction needs no
+        // permission, because the agent denies it such volumes. Requiring one would keep its author from fixing it.
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
-        var tracked = VolumeMounts.Of(state, task);
+        var volumeMounts = VolumeMounts.Of(state, task);
         foreach (var mount in spec.Template.AllMounts())
         {
             if (mount is not { Type: MountType.Volume, Source.Length: > 0 } || mount.IsScratch())
                 continue;
-            var name = tracked.FirstOrDefault(entry => entry.Mount.Source == mount.Source)?.Name;
-            if (name is null || node.Volumes?.Covers(name) != true) // the node's volume list may omit it
+            var name = volumeMounts.FirstOrDefault(volume => volume.Mount.Source == mount.Source)?.Name;
+            if (name is null || node.Volumes?.Covers(name) != true) // the node's volume inventory may be incomplete
                 yield return new(HostNeeds.Mount,
                     $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");
             else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 }) // 0: no driver options
@@ -43,16 +43,17 @@ public static class ServiceReach
     }
 
     /// <summary>The services whose network or volumes this service shares now, or may share later.</summary>
-    /// <remarks>If a reference matches both a name and an ID, the ID applies once the named service is gone.</remarks>
+    /// <remarks>A reference may match one service by name and another by ID. Both are returned, because the ID applies
+    /// once the named service is gone.</remarks>
     public static IEnumerable<Service> Sources(StateSnapshot state, Service service)
     {
-        foreach (var name in SourceNames(state, service))
+        foreach (var name in SharedServiceNames(state, service))
         {
-            var view = state.In(service.Namespace);
-            if (view.ServiceNamed(name) is { } named)
-                yield return named;
-            if (view.Service(new ServiceId(name)) is { } identified)
-                yield return identified;
+            var inNamespace = state.In(service.Namespace);
+            if (inNamespace.ServiceNamed(name) is { } byName)
+                yield return byName;
+            if (inNamespace.Service(new ServiceId(name)) is { } byId)
+                yield return byId;
         }
     }
 
@@ -64,7 +65,7 @@ public static class ServiceReach
             .Concat(state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Key)))
             .Select(claim => state.Revisions.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value));
         foreach (var id in candidates.Distinct())
-            if (state.Service(id) is { } other && SourceNames(state, other).Any(name =>
+            if (state.Service(id) is { } other && SharedServiceNames(state, other).Any(name =>
                 name == service.Key || name.Equals(service.Spec.Name, StringComparison.OrdinalIgnoreCase)))
                 yield return other;
         foreach (var sharer in LiveTasks(state, service).SelectMany(task => state.SharersOf(task.Id).Values))
@@ -84,6 +85,6 @@ public static class ServiceReach
     private static IEnumerable<ServiceTask> LiveTasks(StateSnapshot state, Service service) =>
         state.TasksOf(service.Id).Values.Where(task => !task.Status.State.IsTerminal());
 
-    private static IEnumerable<string> SourceNames(StateSnapshot state, Service service) =>
+    private static IEnumerable<string> SharedServiceNames(StateSnapshot state, Service service) =>
         SpecsInUse(state, service).SelectMany(spec => SpecReferences.Of(spec, ReferenceKind.SharedService));
 }

@@ -7,8 +7,8 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>
-/// Decides when one service with <c>--autoscale min=0</c> scales to zero, and when it needs a task again (activation).
-/// Only idle time that this instance has observed counts, so a new leader waits for the whole idle time.
+/// Decides when one service with <c>--autoscale min=0</c> scales to zero, and when a request needs a task again
+/// (activation). Only idle time that this instance has observed counts, so a new leader starts counting from zero.
 /// </summary>
 public sealed class IdleTimer
 {
@@ -18,8 +18,8 @@ public sealed class IdleTimer
     /// <summary>An activation request expires unless it is repeated, for example if a quota prevents a task.</summary>
     public static readonly TimeSpan RequestTtl = TimeSpan.FromSeconds(3);
 
-    /// <summary>Caches <see cref="HasOlderProxy"/> per immutable node map, so that services share one scan.</summary>
-    private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> OlderProxies = [];
+    /// <summary>Caches <see cref="HasProxyWithoutQueueing"/> per node map, so that services share one scan.</summary>
+    private static readonly ConditionalWeakTable<SortedMap<Node>, StrongBox<bool>> ProxyCheckCache = [];
 
     private bool _hasNewActivation;
     private DateTimeOffset? _activatedAt;
@@ -27,7 +27,7 @@ public sealed class IdleTimer
     private DateTimeOffset _checkedAt;
     private ulong _revision;
 
-    /// <summary>Records that a proxy has an HTTP request and needs a task: <see cref="ActivationRequest"/>.</summary>
+    /// <summary>Records that a proxy has queued an HTTP request, and needs a task to send it to.</summary>
     public void Activate() => _hasNewActivation = true;
 
     /// <summary>Must be called at least once per usage report period while the service has replicas.</summary>
@@ -51,20 +51,20 @@ public sealed class IdleTimer
         if (!IsIdleLongEnough(service, usage, now) && state.ReplicasOf(service) > 0)
             return TrafficDemand.None; // neither scale to zero nor activate
         // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
-        return HasOlderProxy(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
+        return HasProxyWithoutQueueing(state) ? TrafficDemand.Wanted : TrafficDemand.Idle;
     }
 
     /// <summary>Also waits for two report periods: in a large cluster, a period may exceed the idle timeout.</summary>
     private bool IsIdleLongEnough(Service service, UsageSnapshot usage, DateTimeOffset now) =>
         now - _idleSince is { } idle && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
 
-    private static bool HasOlderProxy(StateSnapshot state) => OlderProxies.GetValue(
+    private static bool HasProxyWithoutQueueing(StateSnapshot state) => ProxyCheckCache.GetValue(
         state.Nodes, static nodes => new(nodes.Values.Any(ActivationOptions.CannotHold))).Value;
 
     /// <summary>A service that fails to start is not idle: scaling it to zero would hide the failure.</summary>
     private static bool IsIdleNow(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now) =>
         usage.RequestsOf(service.Id) is { IsComplete: true, InFlight: 0, PerSecond: 0 }
-        && (now - usage.At).Duration() <= MaxGap + usage.Period
+        && (now - usage.At).Duration() <= MaxGap + usage.Period // the usage report is recent
         && service.UpdateStatus is not ({ IsInProgress: true } or { IsPaused: true })
         && state.TasksOf(service.Id).Values.Any(task => task is { Desired: TaskState.Running, Status.IsServing: true });
 }

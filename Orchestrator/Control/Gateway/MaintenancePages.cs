@@ -9,8 +9,8 @@ public static class MaintenancePages
     public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
         .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
 
-    /// <summary>The scopes whose page counts as manually set after this update.</summary>
-    /// <param name="isManual">true unless a deployment or a rollback makes the change</param>
+    /// <summary>The scopes whose page counts as manual after an update: it was so before, or a user adds it.</summary>
+    /// <param name="isManual">false if a deployment or a rollback makes the update</param>
     public static ImmutableArray<string> ManualAfter(Service old, ServiceSpec next, bool isManual) =>
     [
         .. ScopesOf(next).Where(scope =>
@@ -25,10 +25,10 @@ public static class MaintenancePages
         var option = RouteOptions.MaintenancePage;
         if (old.ManualMaintenance.Contains("") && !option.IsSet(spec) && option.TextIn(old.Spec) is { } page)
             spec = spec with { Labels = spec.Labels.SetItem(option.Label, page) };
-        var items = RouteOptions.Scoped.Of(spec);
+        var overrides = RouteOptions.Scoped.Of(spec);
         var missing = RouteOptions.Scoped.Of(old.Spec).Where(item => IsManual(old, item)
-            && !items.Any(other => other.Option == option && other.Route == item.Route)).ToList();
-        return missing.Count == 0 ? spec : ScopedOptions.WithItems(spec, [.. items, .. missing]);
+            && !overrides.Any(other => other.Option == option && other.Route == item.Route)).ToList();
+        return missing.Count == 0 ? spec : ScopedOptions.WithItems(spec, [.. overrides, .. missing]);
     }
 
     public static ServiceSpec WithoutManual(Service service)

@@ -16,9 +16,10 @@ public static class PlannedOutages
         task => IsSuspendedOrResumed(task) || (IsStartingReplacement(task) && MayServeSoon(state, service, task)));
 
     /// <summary>
-    /// Whether TCP connections are queued too. They wait until the client times out, so an unschedulable replacement
-    /// task counts only during an update, which has a deadline and may free the old task's resources. Services from
-    /// before version 0.4 (no automatic update order) are excluded: their clients may rely on a refused connection.
+    /// Whether new TCP connections are queued, like HTTP requests. A queued connection waits until its client times
+    /// out. An unschedulable replacement therefore counts only during an update, which has a deadline and may free the
+    /// old task's resources. Services from before version 0.4, which lack the automatic update order, get no queueing:
+    /// their clients may rely on a refused connection.
     /// </summary>
     public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingReplacement(task)
@@ -33,16 +34,15 @@ public static class PlannedOutages
 
     private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
-    /// <summary>Includes resumed tasks: they can be ready before they listen, and do not report when they do.</summary>
+    /// <summary>A resumed task counts too: it may be ready before it listens, and never reports listening.</summary>
     private static bool IsSuspendedOrResumed(ServiceTask task) =>
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()
         && (task.Suspension is not null
             || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
 
-    /// <summary>Whether the task is a planned replacement that does not listen yet.</summary>
     private static bool IsStartingReplacement(ServiceTask task)
     {
-        var isPlanned = task.Restart?.NotBefore == task.Meta.CreatedAt; // after a crash, there is a restart delay
+        var isPlanned = task.Restart?.NotBefore == task.Meta.CreatedAt; // only a crash causes a restart delay
         var isListening = task.Status is { State: TaskState.Running, Detected.Listening.IsEmpty: false };
         return isPlanned && !isListening && task is { Desired: <= TaskState.Complete, Status.Restarts: 0 };
     }
@@ -50,7 +50,7 @@ public static class PlannedOutages
     /// <summary>False if the task has ended permanently, or is unassigned and replaces one on a lost node.</summary>
     private static bool MayServeSoon(StateSnapshot state, Service service, ServiceTask replacement)
     {
-        // A slow program counts as running before it listens. Nodes report listening ports only for HTTP ingress.
+        // A running task may not be listening yet. Nodes report listening ports only for a service with a domain.
         if (replacement.Status.State == TaskState.Running)
             return GatewayOptions.Domains.IsSet(service.Spec);
         if (replacement.NodeId is null && state.Task(replacement.Restart!.Replaces) is { } oldTask)

@@ -6,10 +6,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>Starts, ends and expires the runs of a job, as a CronJob does with its Jobs. Pure.</summary>
+/// <summary>Starts, ends and expires a job's runs, as a CronJob does with its Jobs. An open run is one that has not
+/// ended. Pure.</summary>
 public static class JobRuns
 {
-    /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>
+    /// <summary>A run that is overdue by more than this was missed, because no leader was there to start it.</summary>
     private static readonly TimeSpan MaxLateness = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan ExpiryRetry = TimeSpan.FromMinutes(1);
@@ -17,7 +18,6 @@ public static class JobRuns
     /// <summary>Limits the concurrent runs, and the finished runs kept when task history is unlimited.</summary>
     private const int MaxRuns = 100;
 
-    /// <summary>The status of a new job, which runs immediately unless it has a schedule.</summary>
     public static JobStatus? InitialStatus(Service service)
     {
         if (!service.Spec.Mode.IsJob)
@@ -30,7 +30,6 @@ public static class JobRuns
 
     /// <summary>Reruns a job on a forced update, or if it has no schedule and its task template changes.</summary>
     /// <remarks>After any other change, the active runs continue with the new spec.</remarks>
-    /// <param name="old">the service before the change</param>
     /// <param name="template">the new template revision</param>
     public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong template, DateTimeOffset now)
     {
@@ -41,7 +40,7 @@ public static class JobRuns
         var scheduleChanged = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
             || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
             || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
-        var scheduledUpTo = scheduleChanged ? now : job.ScheduledUpTo ?? now;
+        var scheduledUpTo = scheduleChanged ? now : job.ScheduledUpTo ?? now; // no earlier time will start a run
         job = job with
         {
             ScheduledUpTo = isScheduled ? scheduledUpTo : null,
@@ -56,9 +55,9 @@ public static class JobRuns
 
     /// <summary>Ignores changes to probes and to secret or config versions, which must not rerun a job.</summary>
     private static bool HaveSameWork(ServiceSpec old, ServiceSpec spec) =>
-        TemplateIdentity.AreEquivalent(Comparable(old), Comparable(spec));
+        TemplateIdentity.AreEquivalent(WithoutProbesAndVersions(old), WithoutProbesAndVersions(spec));
 
-    private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.WithoutVersions(
+    private static ServiceSpec WithoutProbesAndVersions(ServiceSpec spec) => FileVersions.WithoutVersions(
         spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
 
     /// <returns>the active run that blocks a requested rerun, or null</returns>
@@ -93,8 +92,8 @@ public static class JobRuns
     }
 
     private static bool HasOutlivedTtl(TaskPlan plan, ServiceSpec spec, JobStatus job) =>
-        ServiceOptions.TimeToLive.Of(spec) is { } time && !job.Runs.Any(run => run.IsOpen)
-        && job.Newest is { EndedAt: { } end } && !ScheduleWakeIfFuture(plan, end + time);
+        ServiceOptions.TimeToLive.Of(spec) is { } ttl && !job.Runs.Any(run => run.IsOpen)
+        && job.Newest is { EndedAt: { } end } && plan.IsDue(end + ttl);
 
     /// <summary>Keeps a job while a deployment needs its outcome, or while its failure blocks an update.</summary>
     private static bool IsStillNeeded(TaskPlan plan, Service job)
@@ -155,23 +154,23 @@ public static class JobRuns
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(JobOutcome.Failed,
                 $"{failures} tasks failed, exceeding the backoff limit of {limit}{LastError(failed)}");
-        var done = plan.CompletedSlots.Count(slot => slot.Run == run.Number);
-        var givenUp = failed.Count(task => Restarts.IsFinal(plan.State, task));
+        var completed = plan.CompletedSlots.Count(slot => slot.Run == run.Number);
+        var failedPermanently = failed.Count(task => Restarts.IsFinal(plan.State, task));
         var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
             ? GlobalTasks.HasRunFinished(plan, service.Id, run)
-            : (ulong)(done + givenUp) >= service.Spec.Mode.TotalCompletions;
-        if (isFinished && givenUp == 0)
+            : (ulong)(completed + failedPermanently) >= service.Spec.Mode.TotalCompletions;
+        if (isFinished && failedPermanently == 0)
             return Ended(JobOutcome.Complete, "");
         if (isFinished)
             return Ended(JobOutcome.Failed,
-                $"{givenUp} of {done + givenUp} tasks failed permanently{LastError(failed)}");
-        var last = service.Job!.LastRun;
+                $"{failedPermanently} of {completed + failedPermanently} tasks failed permanently{LastError(failed)}");
+        var newestRun = service.Job!.LastRun;
         // An older run whose tasks only wait or retry is ended, so that runs do not pile up.
-        if (run.Number == last || !StalledRuns.IsStalled(plan, run))
+        if (run.Number == newestRun || !StalledRuns.IsStalled(plan, run))
             return run;
         return failures == 0
-            ? Ended(JobOutcome.Stopped, $"replaced by run {last}")
-            : Ended(JobOutcome.Failed, $"not retried, since run {last} has started");
+            ? Ended(JobOutcome.Stopped, $"replaced by run {newestRun}")
+            : Ended(JobOutcome.Failed, $"not retried, since run {newestRun} has started");
 
         JobRun Ended(JobOutcome outcome, string message) =>
             run with { EndedAt = plan.Now, Outcome = outcome, Message = message };
@@ -182,25 +181,16 @@ public static class JobRuns
             ? $"; last error: {error}"
             : "";
 
-    /// <summary>The active runs and the most recent finished ones.</summary>
     private static ImmutableArray<JobRun> Retained(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
-        var endedLeft = runs.Count(run => !run.IsOpen); // counts down from the oldest ended run to the newest
+        var endedLeft = runs.Count(run => !run.IsOpen); // counts down to 1 for the newest ended run
         return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || (endedLeft-- <= history && !HasExpired(run)))];
 
         // Without a schedule, the last run is removed only together with its job.
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
 
         bool HasExpired(JobRun run) =>
-            ServiceOptions.TimeToLive.Of(spec) is { } time && !ScheduleWakeIfFuture(plan, run.EndedAt!.Value + time);
-    }
-
-    private static bool ScheduleWakeIfFuture(TaskPlan plan, DateTimeOffset time)
-    {
-        if (time <= plan.Now)
-            return false;
-        plan.WakeAt(time);
-        return true;
+            ServiceOptions.TimeToLive.Of(spec) is { } ttl && plan.IsDue(run.EndedAt!.Value + ttl);
     }
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Nodes;
 /// <summary>Evicts tasks that a node may no longer run, whenever the node changes.</summary>
 public sealed class NodeController : IController
 {
-    /// <summary>Retries blocked evictions, as no trigger fires when a replica gets ready or a restore ends.</summary>
+    /// <summary>Blocked evictions are polled: no watch fires when a replica gets ready or a restore ends.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public string Name => "nodes";
@@ -23,18 +23,19 @@ public sealed class NodeController : IController
         {
             Table.Nodes => [key.Key],
             Table.Tasks when DrainedNodeOf(change.Snapshot, key.Key) is { } node => [node],
-            Table.Services => AfterFailoverChange(new ServiceId(key.Key), change.Snapshot, before),
+            Table.Services => NodesOnFailoverChange(new ServiceId(key.Key), change.Snapshot, before),
             _ => [],
         });
     }
 
-    /// <summary>The volume failover policy decides whether a drain keeps tasks until their volumes move.</summary>
-    private static IEnumerable<string> AfterFailoverChange(ServiceId id, StateSnapshot now, StateSnapshot before) =>
+    /// <summary>The nodes of a service's tasks, if its volume failover policy has changed. That policy decides whether
+    /// a drain keeps the tasks until their volumes have moved.</summary>
+    private static IEnumerable<string> NodesOnFailoverChange(ServiceId id, StateSnapshot now, StateSnapshot before) =>
         before.Service(id) is null || VolumeFailover.Of(now, id) == VolumeFailover.Of(before, id)
             ? []
             : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
-    /// <summary>The drained node of a task that started too late to be marked for eviction; otherwise null.</summary>
+    /// <summary>The task's node if it is drained, but the task started too late to be marked for eviction.</summary>
     private static string? DrainedNodeOf(StateSnapshot state, string key) =>
         state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
             && task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
@@ -53,7 +54,7 @@ public sealed class NodeController : IController
             if (StopPermit.Request(budgets, [task], cause, out _) is { } permit)
                 evictions.Add(Change.Update(permit.Evict(task, reason)));
         var changes = evictions.Concat(DrainChanges(context, node)).DistinctBy(change => change.Key).ToList();
-        // Requires the node to be unchanged: a node that has recovered keeps its tasks.
+        // The transactions apply only if the node is unchanged, so that a node that has recovered keeps its tasks.
         Change[] conditions =
             [Change.Require(node), .. budgets.Preconditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
         var parts = changes.Chunk(ControllerDecision.MaxPartSize)
@@ -79,7 +80,8 @@ public sealed class NodeController : IController
             .Concat(cancelledMoves);
     }
 
-    /// <summary>A global task is marked only to start the drain deadline, which overrides its budget.</summary>
+    /// <summary>A global service's task cannot move. It is marked only to start the drain deadline, after which its
+    /// disruption budget is overridden.</summary>
     private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
         task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
         && (task.PinnedNode is null || NodeFitness.IsProtectedFromDrain(state, task))

@@ -8,18 +8,18 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Chooses the tasks to preempt so that a pending task (the claimant) gets its fair share.</summary>
 /// <remarks>
-/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is its share of the cluster divided by
-/// its weight. A donor is a queue whose tasks (the victims) are preempted. For each victim, the donor must keep its
-/// guaranteed amount and a minimum level in at least one resource that the victim reserves. The victim's replacement
-/// would take the donor above both, so it cannot preempt the claimant in return.
+/// A queue is a namespace under fair-share scheduling, as in Kueue. Its level is its weighted share: its fraction of
+/// the cluster divided by its weight. A donor is a queue whose tasks (the victims) are preempted. For each victim, the
+/// donor must keep its guaranteed amount and a minimum level in at least one resource that the victim reserves. This
+/// prevents preemption loops: the victim's replacement would exceed both, so it cannot preempt the claimant in return.
 /// </remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
     /// <summary>The search ends when it has found this many nodes to choose from.</summary>
     private const int MaxPlans = 16;
 
-    /// <summary>The level that donors must keep: the fair level, or the claimant's new level if higher.</summary>
-    /// <returns>0 for a task within its guarantee; null if it may not reclaim, or no queue has a surplus</returns>
+    /// <summary>The weighted share that donors must keep: the fair one, or the claimant's new one if higher.</summary>
+    /// <returns>0 for a task within its guarantee; null if it may not preempt, or no queue has a surplus</returns>
     public double? MinDonorLevelFor(Claimant claimant)
     {
         var (queue, demand) = (claimant.Queue, claimant.Demand);
@@ -32,7 +32,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         return shares.All.Any(other => other != queue && other.HasSurplus(minLevel)) ? minLevel : null;
     }
 
-    /// <summary>Prefers a plan without victims, then donors with the highest levels, then fewer victims.</summary>
+    /// <summary>Prefers a plan without victims, then the donors with the largest shares, then fewer victims.</summary>
     public EvictionPlan? Plan(Claimant claimant, List<Candidate> nodes, double minLevel)
     {
         foreach (var node in nodes)
@@ -40,20 +40,20 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
                 return free;
         var donorLevels = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(minLevel))
             .ToDictionary(queue => queue, queue => queue.RetainedLevel());
-        return nodes.Select(node => PlanOn(node, claimant, donorLevels, minLevel)).OfType<EvictionPlan>().Take(MaxPlans)
-            .OrderByDescending(plan => plan.Victims.Min(victim => donorLevels[QueueOf(victim)])).ThenBy(plan => plan)
-            .FirstOrDefault();
+        var plans = nodes.Select(node => PlanOn(node, claimant, donorLevels, minLevel)).OfType<EvictionPlan>();
+        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => donorLevels[QueueOf(victim)]))
+            .ThenBy(plan => plan).FirstOrDefault();
     }
 
-    /// <summary>Adds victims, highest donor level first, until the task fits. Then drops redundant victims.</summary>
+    /// <summary>Adds victims, largest donor share first, until the task fits. Then drops redundant victims.</summary>
     private EvictionPlan? PlanOn(
         Candidate node, Claimant claimant, Dictionary<QueueShare, double> donorLevels, double minLevel)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
         var initial = preemptions.UsageBeforeVictims(claimant.Preemptor, node);
         var (chosen, usageLeft) = (new List<Occupant[]>(), initial);
-        foreach (var occupant in occupants.Where(item => donorLevels.ContainsKey(QueueOf(item)))
-            .OrderByDescending(item => donorLevels[QueueOf(item)]))
+        var candidates = occupants.Where(occupant => donorLevels.ContainsKey(QueueOf(occupant)));
+        foreach (var occupant in candidates.OrderByDescending(candidate => donorLevels[QueueOf(candidate)]))
         {
             if (Fits(usageLeft))
                 break;
@@ -91,7 +91,6 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         return victims.Any(IsPinnedToNode) ? null : victims;
     }
 
-    /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
     private bool IsPinnedToNode(Occupant occupant) =>
         occupant.Holder.PinnedNode is not null || LocalData.Has(state, occupant.Holder);
 
@@ -112,15 +111,15 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         });
     }
 
-    /// <summary>Whether the donor of the last victim set can spare all of its victims, in any of the sets.</summary>
+    /// <summary>Whether the donor of the last victim set can afford to lose all victims chosen from it.</summary>
     private bool CanSpare(Occupant[][] victimSets, double minLevel)
     {
         var queue = QueueOf(victimSets[^1][0]);
         Occupant[][] donorSets = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
-        var lost = TasksOf(donorSets).SelectMany(victim => Demand.Of(victim.Spec))
+        var lostByResource = TasksOf(donorSets).SelectMany(victim => Demand.Of(victim.Spec))
             .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
         return donorSets.All(victims => victims.SelectMany(victim => Demand.Of(victim.Spec))
-            .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], minLevel)));
+            .Any(item => queue.CanSpare(item.Resource, lostByResource[item.Resource], minLevel)));
     }
 
     /// <summary>Removes duplicates: a task that uses the network or volumes of two others is in two sets.</summary>

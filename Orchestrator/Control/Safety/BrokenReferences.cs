@@ -46,10 +46,11 @@ public static class BrokenReferences
         foreach (var kind in Kinds)
             foreach (var target in SpecReferences.Of(old.Spec, kind).Intersect(SpecReferences.Of(dependent.Spec, kind)))
             {
-                var was = new Reference(before, old, kind, target);
-                var now = new Reference(after, dependent, kind, target);
-                if (now.Problems().Except(was.Problems()).Concat(now.LossesSince(was)).FirstOrDefault() is { } reason)
-                    yield return new(dependent, kind, now.Name, reason);
+                var earlier = new Reference(before, old, kind, target);
+                var current = new Reference(after, dependent, kind, target);
+                var newProblems = current.Problems().Except(earlier.Problems());
+                if (newProblems.Concat(current.LossesSince(earlier)).FirstOrDefault() is { } reason)
+                    yield return new(dependent, kind, current.Name, reason);
             }
     }
 
@@ -57,7 +58,7 @@ public static class BrokenReferences
         ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsOpen == true
         : !InUse.IsScaledToZero(state, service);
 
-    /// <summary>A reference from the dependent to a target service (the server), resolved in one state.</summary>
+    /// <summary>A reference from the dependent to a target service (the server), resolved in one snapshot.</summary>
     private sealed class Reference(StateSnapshot state, Service dependent, ReferenceKind kind, string target)
     {
         private readonly AuthAddress? _address =
@@ -108,7 +109,7 @@ public static class BrokenReferences
                 : [];
         }
 
-        /// <summary>A service usually calls the service that it waits for, unless it waits for completion.</summary>
+        /// <summary>A dependent is assumed to call a service in its depends_on, unless it awaits completion.</summary>
         private bool IsCalled(Service server) => kind == ReferenceKind.AwaitedService && !server.Spec.Mode.IsJob
             && !ServiceOptions.DependsOn.Of(dependent.Spec).Contains(new(target, StartCondition.Completed));
 

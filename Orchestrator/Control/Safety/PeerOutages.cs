@@ -14,39 +14,38 @@ internal static class PeerOutages
     /// <summary>The timeout, counted from a peer's last progress towards recovery, or from a drain's start.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
-    /// <summary>Waits only for a peer that was healthy before, and that can recover before the task stops.</summary>
+    /// <summary>Whether the task must keep running, because the peer was healthy before and can recover.</summary>
     /// <param name="task">the task that is to stop; it belongs to another service of the same database</param>
     /// <param name="isServing">whether a task is ready, and is not stopped by the same decision</param>
     public static bool MustWaitFor(
         StateSnapshot state, Service peer, ServiceTask task, Func<ServiceTask, bool> isServing, DateTimeOffset now)
     {
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
-        var desired = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete); // not being shut down
-        // A ready peer delays the stop only while its update is still monitored, because it may have no health check.
-        if (Array.Find(desired, t => isServing(t)) is { } ready)
+        var active = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete); // not being shut down
+        // A peer without a health check looks ready at once, so wait until the monitoring of its update has ended.
+        if (Array.Find(active, t => isServing(t)) is { } ready)
             return IsReplacingTasks(state, peer) && ready.Revision == peer.TemplateRevision;
         var onceHealthy = Array.FindAll(tasks, WasHealthy);
-        var canRecover = onceHealthy.Length > 0 && !Array.Exists(desired, t => CannotRecover(state, t, tasks));
+        var canRecover = onceHealthy.Length > 0 && !Array.Exists(active, t => CannotRecover(state, t, tasks));
         if (!canRecover || MayDeadlock(state, peer, onceHealthy, task))
             return false;
-        if (Array.Exists(desired, t => t.Suspension is not null))
+        if (Array.Exists(active, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
         var isDrainRecent = NodeFitness.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
-        return now < LastProgressOf(state, onceHealthy, desired) + TimeoutOf(state, peer) || isDrainRecent;
+        return now < LastProgressOf(state, onceHealthy, active) + TimeoutOf(state, peer) || isDrainRecent;
     }
 
-    /// <summary>An update that broke a peer would probably break this service too, and lose the quorum.</summary>
+    /// <summary>Finds a peer that was healthy until its update failed, or null. Updating this service would probably
+    /// break it in the same way, and the database would lose its quorum.</summary>
     /// <param name="since">when the service's own update began</param>
-    /// <returns>a peer that was healthy until its update failed; null if there is none</returns>
     public static Service? BrokenByUpdate(StateSnapshot state, Service service, DateTimeOffset since) =>
         DatabasePeers.OthersOf(state, service).FirstOrDefault(peer => peer.Meta.UpdatedAt >= since
             && HasFailedUpdate(peer) && HasStoppedHealthyTask(state.TasksOf(peer.Id).Values, since));
 
-    /// <summary>The task history must keep a peer's last healthy task, as evidence that the peer was healthy.</summary>
-    /// <param name="slot">all tasks of its slot</param>
-    public static bool IsLastWorkingTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slot) =>
+    /// <summary>Whether the task history must keep this task, as the last evidence that a peer was healthy.</summary>
+    public static bool IsLastWorkingTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slotTasks) =>
         state.Service(task.ServiceId) is { } service && DatabasePeers.IsCandidate(state, service)
-        && slot.Where(WasHealthy).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
+        && slotTasks.Where(WasHealthy).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !DatabasePeers.OthersOf(state, service).IsEmpty;
 
     /// <summary>Whether the peer may itself be waiting: for the task's service to start (depends_on), or for the drain
@@ -65,17 +64,19 @@ internal static class PeerOutages
         peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
         && !UpdateGate.IsBlocked(state, peer);
 
-    /// <summary>The last change of a once healthy task or of its first replacement. Retries are no progress.</summary>
-    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] healthy, ServiceTask[] desired)
+    /// <summary>When the peer last progressed towards recovery: the last change of a once healthy task or of its first
+    /// replacement. Further restart attempts do not count.</summary>
+    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] healthy, ServiceTask[] active)
     {
         var lastHealthy = healthy.Max(task => LastChangeOf(state, task));
-        var progressing = desired.Where(task => task.Status.State.HoldsResources() && !IsRetry(task));
+        var progressing = active.Where(task => task.Status.State.HoldsResources() && !IsRetry(task));
         return progressing.Select(task => LastChangeOf(state, task)).Append(lastHealthy).Max();
 
         bool IsRetry(ServiceTask task) => task.Restart?.Attempts.LastOrDefault() > lastHealthy;
     }
 
-    /// <summary>Ignores the replacement task: without a health check, it looks ready between its crashes.</summary>
+    /// <summary>Whether the update stopped a healthy task. The replacement's state is no evidence: without a health
+    /// check, it looks ready between its crashes.</summary>
     private static bool HasStoppedHealthyTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
         tasks.Any(task => task.Desired > TaskState.Complete && task.Meta.UpdatedAt >= since && WasHealthy(task));
 
@@ -90,14 +91,14 @@ internal static class PeerOutages
         task.Status.State is TaskState.Failed or TaskState.Complete && TaskEnds.CountsAsFailure(task);
 
     /// <summary>The task will not be restarted, or is in a crash loop.</summary>
-    private static bool CannotRecover(StateSnapshot state, ServiceTask desired, ServiceTask[] tasks)
+    private static bool CannotRecover(StateSnapshot state, ServiceTask active, ServiceTask[] tasks)
     {
-        if (Restarts.IsFinal(state, desired)
-            || desired.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
+        if (Restarts.IsFinal(state, active)
+            || active.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
         // The failure count is not reset by a recovery, so it matters only if the latest task has crashed.
         var latest = tasks.Where(t => WasHealthy(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
-        return desired.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !WasHealthy(latest);
+        return active.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !WasHealthy(latest);
     }
 
     private static DateTimeOffset LastChangeOf(StateSnapshot state, ServiceTask task) =>

@@ -16,10 +16,10 @@ public sealed class BlockedStops(StateSnapshot state)
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
             return null;
         var needsUpdate = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
-        var unmet = UnfitTasks.UnmetConstraint(state, task);
-        if (unmet is not null && UnfitTasks.IsKeptByBudget(state, task))
-            return $"{unmet}; the task stays, because no other node can run it and its service has a budget";
-        var mustStop = needsUpdate || unmet is not null || task.Eviction is { IsGraceful: true };
+        var unmetConstraint = UnfitTasks.UnmetConstraint(state, task);
+        if (unmetConstraint is not null && UnfitTasks.IsKeptByBudget(state, task))
+            return $"{unmetConstraint}; the task stays, because no other node can run it and its service has a budget";
+        var mustStop = needsUpdate || unmetConstraint is not null || task.Eviction is { IsGraceful: true };
         return mustStop ? GateReasonOf(task, service) : null;
     }
 
@@ -31,7 +31,7 @@ public sealed class BlockedStops(StateSnapshot state)
         if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
         if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtectedFromDrain(state, task))
-            return reason; // such as a database member with data on the node
+            return reason; // for example, a database member that has its data on the drained node
         return CauseToStopNow(task, service) is { } cause ? gate.ReasonToWait([task], cause) : null;
     }
 
@@ -64,12 +64,15 @@ public sealed class BlockedStops(StateSnapshot state)
         return reason;
     }
 
-    /// <summary>Only the wait for another member of a database cluster has a timeout, and so needs a clock.</summary>
-    /// <remarks>A task is updated when such a wait ends, so the latest update time serves as the clock.</remarks>
-    private AvailabilityGate GateOf(Service service) => DatabasePeers.IsCandidate(state, service)
-        ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
-            .Max(meta => meta.UpdatedAt))
-        : _gateWithoutTime;
+    /// <summary>Only the wait for another member of a database cluster has a timeout, so only its gate needs the time.
+    /// A task is updated when that wait ends, so the latest update time serves as the clock.</summary>
+    private AvailabilityGate GateOf(Service service)
+    {
+        if (!DatabasePeers.IsCandidate(state, service))
+            return _gateWithoutTime;
+        var metadata = state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta);
+        return new(state, metadata.Max(meta => meta.UpdatedAt));
+    }
 
     private Rollout RolloutOf(Service service)
     {

@@ -4,9 +4,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then, the old task's
-/// desired state stays running, and the other reconciliation steps ignore it. If the node returns first, the replica's
-/// slot has two tasks, and <see cref="Scaling.StopDuplicates"/> keeps the running one.
+/// Replaces the tasks of a down node. Each old task is stopped only when its replacement runs. Until then, its desired
+/// state stays running, and the other reconciliation steps ignore it. If the node returns first, the replica's slot
+/// has two tasks, and <see cref="Scaling.StopDuplicates"/> keeps the running one.
 /// </summary>
 internal static class Failover
 {
@@ -22,7 +22,7 @@ internal static class Failover
             var isTakenOver = survivors[slot.Key].Any(other => HasTakenOver(progress, other));
             foreach (var task in slot)
                 if (!isTakenOver && MayKeepUntilReplaced(plan, task))
-                    plan.Exclude(task);
+                    plan.Exclude(task); // hides it from the other reconciliation steps
                 else
                     plan.TryStop(task, StopCause.NodeLost);
             if (survivors.Contains(slot.Key))
@@ -37,7 +37,7 @@ internal static class Failover
         task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
         && NodeFitness.MustLeave(plan, task);
 
-    /// <summary>A single writer, such as a database, takes over at its start: it may write while unready.</summary>
+    /// <summary>A volume's single writer takes over when it starts, because it may write before it is ready.</summary>
     private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
         task.Status.State is TaskState.Running or TaskState.Complete
         || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));

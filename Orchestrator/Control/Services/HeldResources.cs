@@ -38,14 +38,14 @@ internal static class HeldResources
 
         ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
 
-        // Another slot may be about to free enough resources, or a successor already fits.
+        // Another replica's replacement may be about to free enough resources, or a successor already fits.
         bool MayResolveByItself() => IsAnyStopping(plan) || leaving.Any(old => IsPlaced(SuccessorOf(old)))
             || Placeable(plan, BlockedSuccessors(), stopped: []).Count > 0;
     }
 
     /// <summary>
-    /// Finds slots that are unschedulable because the service's own tasks use the capacity, such as a third replica
-    /// with a host port on two nodes. They were empty before the update, so they do not count against its parallelism.
+    /// Finds slots (replicas) that are unschedulable because the service's own tasks use the capacity, such as a third
+    /// replica with a host port on two nodes. They were empty before the update, so its parallelism ignores them.
     /// </summary>
     public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
     {
@@ -58,7 +58,6 @@ internal static class HeldResources
         return fitsWithoutOldTasks ? waiting.Select(task => task.SlotKey) : [];
     }
 
-    /// <summary>The scheduler has tried the task, and found no node.</summary>
     public static bool IsUnschedulable(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
 

@@ -13,7 +13,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public static class RemovalOrder
 {
-    /// <summary>How long to wait for a dependent's removal, as clients remove a stack's services one by one.</summary>
+    /// <summary>How long to wait for a request to remove a dependent: clients remove services one by one.</summary>
     internal static readonly TimeSpan RequestWindow = TimeSpan.FromSeconds(5);
 
     /// <summary>Added to a task's grace period. A task that takes longer to stop is hung.</summary>
@@ -32,13 +32,13 @@ public static class RemovalOrder
             {
                 VirtualAddresses = service.VirtualAddresses, PrimaryAddresses = service.PrimaryAddresses,
             };
-        // The service must release its addresses before the revision can reserve them.
+        // The deletion comes first: it releases the virtual IPs, which the revision then reserves.
         return [Change.Delete(service), Change.Update(last with { DeferredStop = stop })];
     }
 
-    /// <summary>Whether the running tasks of the removed service keep running for now.</summary>
+    /// <summary>Whether the removed service's tasks must keep running for its dependents.</summary>
     public static bool MustWait(StateSnapshot state, ServiceRevision last, DateTimeOffset now) =>
-        last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < MaxWait && !IsReplaced(state, last)
+        last.DeferredStop is { } stop && (now - stop.RemovedAt).Duration() < MaxWait && !IsNameReused(state, last)
         && Dependents.RevisionsOf(state, last).Any(dependent => WaitsFor(state, last, dependent, stop.RemovedAt, now));
 
     /// <summary>The IDs of removed services whose stop is deferred.</summary>
@@ -51,7 +51,7 @@ public static class RemovalOrder
     /// <returns>null unless it has tasks that keep running for its dependents</returns>
     public static Service? StillServing(StateSnapshot state, ServiceId id)
     {
-        if (state.RevisionsOf(id).LastOrDefault() is not { DeferredStop: { } stop } last || IsReplaced(state, last)
+        if (state.RevisionsOf(id).LastOrDefault() is not { DeferredStop: { } stop } last || IsNameReused(state, last)
             || !HasReachableTask(state, id))
             return null;
         var labels = last.Spec.Labels.Remove(GatewayOptions.Domains.Label).Remove(AutoscaleOptions.Policy.Label);
@@ -69,7 +69,7 @@ public static class RemovalOrder
         state.TasksOf(id).Values.Any(task => MayKeepRunning(task) && !task.Addresses.IsEmpty);
 
     /// <summary>A new service has taken the name, and may need the resources or the data.</summary>
-    private static bool IsReplaced(StateSnapshot state, ServiceRevision last) =>
+    private static bool IsNameReused(StateSnapshot state, ServiceRevision last) =>
         state.In(last.Spec.Namespace).ServiceNamed(last.Spec.Name) is not null;
 
     /// <summary>Whether the removed service must wait for this dependent to be removed or to stop its tasks.</summary>

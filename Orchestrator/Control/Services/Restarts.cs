@@ -8,7 +8,7 @@ public static class Restarts
     /// <summary>The number of consecutive failures that counts as a crash loop.</summary>
     public const int CrashLoop = 3;
 
-    /// <summary>The initial backoff for a restart delay of zero: the wait before the second restart.</summary>
+    /// <summary>The base of the exponential backoff if the policy's restart delay is zero.</summary>
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
@@ -22,8 +22,8 @@ public static class Restarts
     public static RestartPolicy? PolicyFor(StateSnapshot state, ServiceTask task) =>
         (state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task)).Template.Restart;
 
-    /// <summary>The desired state to display: Shutdown for a task that missed its goal and will not be restarted. Such
-    /// a task keeps its slot and its stored desired state.</summary>
+    /// <summary>The desired state to display. It is Shutdown for a task that will not be restarted, unless it is a
+    /// completed job task. Such a task keeps its slot and its stored desired state.</summary>
     public static TaskState DesiredOf(StateSnapshot state, ServiceTask task) =>
         task.Status.State != task.Goal && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
 
@@ -78,7 +78,7 @@ public static class Restarts
     /// <summary>Enforces a minimum delay, so that a task that exits at once does not cause a busy loop.</summary>
     private static TimeSpan DelayAfterSuccess(TimeSpan delay) => delay > MinInterval ? delay : MinInterval;
 
-    /// <summary>Such a policy gets no backoff, because slower restarts might never reach its attempt limit.</summary>
+    /// <summary>A policy that limits attempts per window gets no backoff, or it might never reach its limit.</summary>
     private static bool HasWindowedLimit(RestartPolicy? policy) =>
         policy is { MaxAttempts: > 0, Window: { } window } && window > TimeSpan.Zero;
 
@@ -102,7 +102,7 @@ public static class Restarts
         var window = policy?.Window ?? TimeSpan.Zero;
         if (window > TimeSpan.Zero)
             attempts = [.. attempts.Where(at => at > end - window)];
-        // Attempts beyond the policy's limit are never needed.
+        // Keep only as many attempts as the policy's limit needs.
         var max = (int)Math.Min(policy?.MaxAttempts ?? 0, 1000);
         return attempts.Length > max ? attempts[^max..] : attempts;
     }
@@ -110,7 +110,6 @@ public static class Restarts
     public static bool RanStably(ServiceTask ended) =>
         ended.Status.State != TaskState.Rejected && ended.Meta.UpdatedAt - EarliestStartOf(ended) >= Defaults.StableRun;
 
-    /// <summary>The task's creation, or the end of its restart delay if that is later.</summary>
     public static DateTimeOffset EarliestStartOf(ServiceTask task) =>
         task.Restart?.NotBefore > task.Meta.CreatedAt ? task.Restart.NotBefore : task.Meta.CreatedAt;
 }

@@ -19,7 +19,7 @@ internal static class RollingUpdate
     /// <summary>How long a task stays after its move was cancelled, because the cause usually persists.</summary>
     private static readonly TimeSpan MoveCooldown = TimeSpan.FromMinutes(5);
 
-    /// <summary>The exit of a removed service's task does not trigger this reconciliation, so it is polled.</summary>
+    /// <summary>How often to check whether a removed service's task has exited, which no watch reports.</summary>
     private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
 
     public static void Apply(TaskPlan plan, UpdateProgress progress)
@@ -27,18 +27,18 @@ internal static class RollingUpdate
         var slots = LeavingSlot.Classify(plan, progress);
         if (slots.Length == 0)
             return;
-        var quota = UpdateAllowance.Of(plan, progress, slots);
+        var allowance = UpdateAllowance.Of(plan, progress, slots);
         var replacedSlots = new HashSet<TaskSlot>();
-        var futureGate = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, slots));
+        var futureGate = new Lazy<AvailabilityGate>(() => GateAfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
         {
             var needsSuccessor = slot.Phase is SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor;
             if (!needsSuccessor)
                 AdvanceReplacement(plan, progress, slot, replacedSlots);
-            else if (!replacedSlots.Contains(slot.Key) && quota.Allows(slot) && WouldAdmitStop(slot))
+            else if (!replacedSlots.Contains(slot.Key) && allowance.Allows(slot) && WouldAdmitStop(slot))
             {
                 CreateSuccessor(plan, progress, slot, replacedSlots);
-                quota = quota.After(slot, progress);
+                allowance = allowance.After(slot, progress);
                 if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
                     plan.TryStop(slot.Old, slot.Cause);
             }
@@ -49,13 +49,13 @@ internal static class RollingUpdate
             !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureGate.Value);
     }
 
-    /// <summary>Handles the phases that the update's parallelism does not limit.</summary>
+    /// <summary>Advances a slot whose next step does not count against the update's parallelism.</summary>
     private static void AdvanceReplacement(
         TaskPlan plan, UpdateProgress progress, LeavingSlot slot, HashSet<TaskSlot> replacedSlots)
     {
         switch (slot.Phase)
         {
-            case SlotPhase.Stranded: // must leave its node, so it stops without waiting for a successor
+            case SlotPhase.Stranded: // no other node can run the task, so it stops without waiting for a successor
                 if (!TryStopStranded(plan, slot))
                     RemoveUnstarted(plan, slot.Successor);
                 else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))
@@ -64,7 +64,7 @@ internal static class RollingUpdate
             case SlotPhase.AwaitsStandbys: // a database's primary is replaced last
                 RemoveUnstarted(plan, slot.Successor);
                 break;
-            case SlotPhase.BlocksSuccessor: // holds ports or reservations that the successor needs
+            case SlotPhase.BlocksSuccessor: // the old task has ports or reservations that the successor needs
                 StopForSuccessor(plan, progress, slot);
                 break;
             case SlotPhase.HandsOver:
@@ -87,11 +87,11 @@ internal static class RollingUpdate
     public static void StartPrepared(TaskPlan plan, UpdateProgress progress)
     {
         var prepared = plan.Active.Where(task => task.Desired == TaskState.Ready).ToList();
-        var theirSlots = prepared.Select(task => task.SlotKey).ToHashSet();
-        var occupied = plan.Tasks.Where(task => theirSlots.Contains(task.SlotKey))
+        var preparedSlots = prepared.Select(task => task.SlotKey).ToHashSet();
+        var occupied = plan.Tasks.Where(task => preparedSlots.Contains(task.SlotKey))
             .Where(task => IsStopping(plan.State, task) || WillStopFirst(plan, progress, task))
             .Select(task => task.SlotKey).ToHashSet();
-        WriterGate? writers = null;
+        WriterGate? writerGate = null; // allows only one writer per volume; created on first use
         var handovers = new LocalHandovers(plan);
         var firstUnready = plan.IsOrdered ? OrderedStart.FirstUnreadySlot(plan.State, plan.Active) : int.MaxValue;
         foreach (var task in prepared)
@@ -107,23 +107,24 @@ internal static class RollingUpdate
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
             else if (!progress.IsSingleWriter(task)
-                || !(writers ??= new(plan.State, plan.Tasks)).Blocks(task, predecessor))
+                || !(writerGate ??= new(plan.State, plan.Tasks)).Blocks(task, predecessor))
                 plan.AllowStart(task, predecessor);
             else if (task.Status.State == TaskState.Ready)
                 plan.WakeAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
         }
     }
 
-    /// <summary>A drain does not stop a task with local data if its disruption budget is 0. An update does.</summary>
+    /// <summary>A disruption budget of 0 keeps a task with local data during a drain, but not in an update.</summary>
     private static bool TryStopStranded(TaskPlan plan, LeavingSlot slot) => slot.IsDrainedWithData(plan)
         ? !NodeFitness.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
         : TryStop(plan, slot);
 
-    /// <summary>Records the reason for an unmet constraint. For other causes, the eviction or update has it.</summary>
+    /// <summary>A stop for an unmet constraint stores its reason in the task. Other causes already have one.</summary>
     private static bool TryStop(TaskPlan plan, LeavingSlot slot) => slot.Cause == StopCause.Constraints
         ? plan.TryEvict(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
 
+    /// <summary>Stops the old task as soon as the update order and the successor's state allow it.</summary>
     private static void HandOver(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
     {
         var (old, successor) = (slot.Old, slot.Successor!);
@@ -135,7 +136,7 @@ internal static class RollingUpdate
         if (hasTakenOver || MayStopFirst(plan, progress, slot))
             StopForSuccessor(plan, progress, slot);
         else if (isMove && !NodeFitness.IsDrained(plan.State, old)) // a move off a drained node is never cancelled
-            AbandonIfStuck(plan, old, successor);
+            CancelMoveIfStuck(plan, old, successor);
     }
 
     /// <summary>The order is stop-first, and the successor can start as soon as the old task has stopped.</summary>
@@ -162,16 +163,16 @@ internal static class RollingUpdate
             RemoveUnstarted(plan, slot.Successor);
     }
 
-    /// <summary>Removes a successor that has not started, instead of letting it await the availability gate.</summary>
-    /// <remarks>While waiting, it would miss the update deadline and use up parallelism that repairs need.</remarks>
+    /// <summary>Removes a successor that has not started while the old task may not stop. If it waited, it would miss
+    /// the update deadline, and use up the parallelism that is needed to replace unready tasks.</summary>
     private static void RemoveUnstarted(TaskPlan plan, ServiceTask? successor)
     {
         if (successor is { Desired: TaskState.Ready })
             plan.TryStop(successor, StopCause.Duplicate, TaskState.Remove);
     }
 
-    /// <summary>The gate as it will be when the successors that are being prepared have taken over.</summary>
-    private static AvailabilityGate AfterHandovers(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    /// <summary>The availability gate as it will be once the successors being prepared have taken over.</summary>
+    private static AvailabilityGate GateAfterHandovers(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         var gate = plan.NewGate();
         gate.CountAsStopped(
@@ -182,7 +183,7 @@ internal static class RollingUpdate
     }
 
     /// <summary>Cancels a move whose new task has ended or finds no node, so that other slots can proceed.</summary>
-    private static void AbandonIfStuck(TaskPlan plan, ServiceTask old, ServiceTask successor)
+    private static void CancelMoveIfStuck(TaskPlan plan, ServiceTask old, ServiceTask successor)
     {
         var giveUpAt = successor.Meta.CreatedAt + PlacementTimeout;
         if (successor.Status.State.IsTerminal() || (successor.NodeId is null && plan.IsDue(giveUpAt)))

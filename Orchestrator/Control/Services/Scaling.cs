@@ -8,14 +8,13 @@ namespace Orchestrator.Control.Services;
 /// <summary>Matches the slots (replica numbers) to the replica count. New tasks get the lowest free slots.</summary>
 internal static class Scaling
 {
-    /// <summary>Limits the tasks created per reconciliation, and so the transaction size. The next reconciliation
-    /// creates the remaining ones.</summary>
+    /// <summary>Limits the transaction size. The next reconciliation creates the remaining tasks.</summary>
     public const int MaxNewTasks = 1000;
 
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var replicas = (int)Math.Min(plan.State.ReplicasOf(service), int.MaxValue);
-        if (IsAtScale(plan.Active, replicas))
+        if (plan.Active.Length == replicas && SlotCount(plan.Active) == replicas) // the common case: one task per slot
             return;
         StopDuplicates(plan, progress);
         if (SlotCount(plan.Active) == replicas) // as during an update, when some slots have two tasks
@@ -48,13 +47,10 @@ internal static class Scaling
     /// <summary>Removes slots one at a time, highest first. Slots that never started are removed at once.</summary>
     private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)
     {
-        var neverStarted = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
-        Shrink(plan, [.. neverStarted[true], .. neverStarted[false].TakeLast(IsRemoving(plan) ? 0 : 1)]);
+        var surplus = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
+        var (neverStarted, started) = (surplus[true], surplus[false]);
+        Shrink(plan, [.. neverStarted, .. started.TakeLast(IsRemoving(plan) ? 0 : 1)]);
     }
-
-    /// <summary>The common case: exactly one task per replica, each in its own slot.</summary>
-    private static bool IsAtScale(ImmutableArray<ServiceTask> wanted, int replicas) =>
-        wanted.Length == replicas && SlotCount(wanted) == replicas;
 
     private static int SlotCount(ImmutableArray<ServiceTask> tasks) => tasks.DistinctBy(task => task.Slot).Count();
 
@@ -98,16 +94,16 @@ internal static class Scaling
     /// <summary>Removes the slots with their history, which nothing else would delete.</summary>
     private static void Shrink(TaskPlan plan, HashSet<int> slots)
     {
-        if (PrimaryAwaitingHandover(plan, slots) is { } primary)
+        if (PrimaryAwaitingSwitchover(plan, slots) is { } primary)
             slots.Remove(primary.Slot);
         // Stop all tasks or none. Otherwise a gap in the slot numbers would remain if the service scaled up meanwhile.
         if (slots.Count > 0)
             plan.TryStop([.. plan.Tasks.Where(t => slots.Contains(t.Slot))], StopCause.ScaleDown, TaskState.Remove);
     }
 
-    /// <summary>The database primary whose removal must wait, or null. A primary switches over when it stops. The other
+    /// <summary>The database primary whose removal must wait, or null. Its stop promotes another replica. The other
     /// removed replicas must end first, so that none is promoted, and a remaining replica must be ready.</summary>
-    private static ServiceTask? PrimaryAwaitingHandover(TaskPlan plan, HashSet<int> slots)
+    private static ServiceTask? PrimaryAwaitingSwitchover(TaskPlan plan, HashSet<int> slots)
     {
         var primary = plan.Active.FirstOrDefault(task => slots.Contains(task.Slot) && task.Status.IsPrimary
             && Primaries.Of(plan.State, task.ServiceId)?.Id == task.Id);
@@ -126,10 +122,10 @@ internal static class Scaling
     {
         var perNode = new Dictionary<NodeId, int>();
         // Numbers the running slots on each node from 1, the primary first. A slot that is not running gets MaxValue.
-        var nthOnNode = slots.OrderByDescending(slot => HasPrimary(slot.Value)).ThenBy(slot => slot.Key).ToDictionary(
-            slot => slot.Key, slot => RunningOn(slot.Value) is { } node ? CountUp(perNode, node) : int.MaxValue);
+        var rankOnNode = slots.OrderByDescending(slot => HasPrimary(slot.Value)).ThenBy(slot => slot.Key).ToDictionary(
+            slot => slot.Key, slot => RunningOn(slot.Value) is { } node ? IncrementCount(perNode, node) : int.MaxValue);
         return slots
-            .OrderByDescending(slot => nthOnNode[slot.Key])
+            .OrderByDescending(slot => rankOnNode[slot.Key])
             .ThenBy(slot => HasPrimary(slot.Value))
             .ThenByDescending(slot => slot.Key)
             .Take(count).SelectMany(slot => slot.Value);
@@ -140,6 +136,6 @@ internal static class Scaling
     private static NodeId? RunningOn(ServiceTask[] slot) =>
         slot.FirstOrDefault(task => task.Status.State == TaskState.Running && task.NodeId is not null)?.NodeId;
 
-    private static int CountUp(Dictionary<NodeId, int> perNode, NodeId node) =>
+    private static int IncrementCount(Dictionary<NodeId, int> perNode, NodeId node) =>
         perNode[node] = perNode.GetValueOrDefault(node) + 1;
 }

@@ -10,14 +10,13 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 public sealed class UpToDate(StateSnapshot state, Service service)
 {
-    private readonly Dictionary<ulong, bool> _isEquivalent = [];
+    private readonly Dictionary<ulong, bool> _isEquivalentByRevision = [];
 
     public bool Includes(ServiceTask task) => RunsTemplate(task) || IsKeptByOnDelete(task);
 
     /// <summary>Unlike <see cref="Includes"/>, false for an old task kept by Kubernetes' OnDelete strategy.</summary>
     public bool RunsTemplate(ServiceTask task) => task.Revision == service.TemplateRevision
-        || (IsEquivalent(task) && (task.Status.State.IsTerminal()
-            || (task.NodeId is { } id && state.Node(id) is { } node && PlacementFit.Allows(node, service.Spec))));
+        || (IsEquivalent(task) && (task.Status.State.IsTerminal() || IsOnAllowedNode(task)));
 
     /// <summary>Whether an old task may stay on a node that violates the task's constraints. It may if the current
     /// spec is otherwise equivalent and allows that node.</summary>
@@ -25,14 +24,17 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
         && new UpToDate(state, service).IsEquivalent(task) && PlacementFit.Allows(node, service.Spec);
 
+    private bool IsOnAllowedNode(ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id) is { } node && PlacementFit.Allows(node, service.Spec);
+
     /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
     private bool IsKeptByOnDelete(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)
         && state.SpecOf(task).Template.ForceUpdate >= service.Spec.Template.ForceUpdate;
 
     private bool IsEquivalent(ServiceTask task)
     {
-        if (!_isEquivalent.TryGetValue(task.Revision, out var isEquivalent))
-            _isEquivalent[task.Revision] = isEquivalent =
+        if (!_isEquivalentByRevision.TryGetValue(task.Revision, out var isEquivalent))
+            _isEquivalentByRevision[task.Revision] = isEquivalent =
                 state.Revision(service.Id, service.TemplateRevision) is { } newest
                 && RunIdentically(state.SpecOf(task), newest.Spec);
         return isEquivalent;
@@ -42,8 +44,8 @@ public sealed class UpToDate(StateSnapshot state, Service service)
         TemplateIdentity.AreEquivalent(old, newest) && Attachments(old).SequenceEqual(Attachments(newest))
         && (state.Format >= Formats.DataSafety || HaveSameAliasesAndPorts(old, newest));
 
-    /// <summary>Managers before 0.4 also compare aliases and ports. Keeping a task that they consider outdated would
-    /// make clients wait forever.</summary>
+    /// <summary>Managers before version 0.4 also replace a task whose aliases or ports have changed. If such a task
+    /// were kept, they would consider it outdated, and clients would wait forever for the update.</summary>
     private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
         (first.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
         && first.Template.Networks.Zip(other.Template.Networks)

@@ -28,7 +28,7 @@ public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateT
 }
 
 /// <summary>Decides whether a service's current version is ready, like <c>kubectl rollout status</c>. Pure.</summary>
-/// <param name="since">the start of the deployment; a single earlier crash does not count</param>
+/// <param name="since">the start of the deployment; a single crash before that time is ignored</param>
 internal sealed class ServiceRollout(ReconcileContext context, Service service, DateTimeOffset since)
 {
     /// <summary>A task must run this long to rule out a crash right after its start.</summary>
@@ -41,10 +41,9 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     /// <summary>Set if the deployment then prunes services, so new tasks must outlast the monitor period.</summary>
     public bool IsMonitored { get; init; }
 
-    /// <summary>The current version's tasks that are desired to run.</summary>
     public List<ServiceTask> Tasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
 
-    /// <summary>The tasks of any version that are desired to run, except per-node tasks on down nodes.</summary>
+    /// <summary>The tasks of any version that should run, except those of a global service on down nodes.</summary>
     private List<ServiceTask> Active => field ??=
     [
         .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
@@ -97,8 +96,9 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     private RolloutStatus StatusOfTasks()
     {
-        if (Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task)) is { } ended)
-            return new(RolloutStage.Failed, $"task {ended.Id} has failed and is not restarted: {ended.Status.Error}");
+        var failed = Tasks.Find(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(_state, task));
+        if (failed is not null)
+            return new(RolloutStage.Failed, $"task {failed.Id} has failed and is not restarted: {failed.Status.Error}");
         if (!AreAllTasksReplacedAndReady())
             return new(RolloutStage.Pending, AwaitedJobReason ?? "");
         var stableAt = Tasks.Where(task => task.Status.IsServing)
@@ -111,7 +111,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     private bool AreAllTasksReplacedAndReady() => Tasks.Count >= Active.Count && Tasks.TrueForAll(IsReadyOrDone)
         && !_state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task));
 
-    /// <summary>A global service has no replica count, so its reconciler must have nothing left to do.</summary>
+    /// <summary>A global service has no replica count. It has all tasks if its reconciler plans no change.</summary>
     private bool HasAllTasks() => service.Spec.Mode.IsPerNode
         ? ServiceReconciler.Decide(context with { State = _state.Unscoped }, service.Id).Changes.IsEmpty
         : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
@@ -121,7 +121,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         ? Restarts.IsFinal(_state, task)
         : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
 
-    /// <summary>The container was restarted or replaced during this deployment, or was replaced repeatedly.</summary>
+    /// <summary>The task was restarted or replaced after a crash in this deployment, or after repeated ones.</summary>
     private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0
         ? task.Meta.UpdatedAt > since
         : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
@@ -132,10 +132,10 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     {
         if (task.Status.Restarts > 0)
             return task.Meta.UpdatedAt + MonitorPeriod;
-        var longestRun = _state.TasksOf(service.Id).Values
-            .Where(other => other.SlotKey == task.SlotKey && other.Revision == task.Revision
-                && TaskEnds.HasFailed(other))
-            .Select(other => other.Meta.UpdatedAt - other.RunningSince).Where(run => run < Defaults.StableRun).Max();
+        var failedPredecessors = _state.TasksOf(service.Id).Values.Where(
+            other => other.SlotKey == task.SlotKey && other.Revision == task.Revision && TaskEnds.HasFailed(other));
+        var runTimes = failedPredecessors.Select(other => other.Meta.UpdatedAt - other.RunningSince);
+        var longestRun = runTimes.Where(runTime => runTime < Defaults.StableRun).Max();
         var margin = MonitorPeriod > StableTime ? MonitorPeriod : StableTime;
         return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;
     }

@@ -4,23 +4,24 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>How the changes of one kind become events.</summary>
+/// <summary>Defines which events the changes to one kind of stored object produce.</summary>
 /// <param name="Emit">called for each put and delete</param>
 internal sealed record EventRule(ImmutableArray<string> Actions, Action<EventBatch, Change> Emit);
 
-/// <summary>Events are replicated state: every version must derive the same events from a log entry.</summary>
+/// <summary>Derives cluster events from Raft log entries. Events are replicated state, so every swarmnet version must
+/// derive the same events from an entry.</summary>
 internal static class EventRules
 {
     private const int MaxErrorLength = 300;
 
     private static readonly ImmutableArray<string> LifecycleActions = ["create", "update", "remove"];
 
-    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, OfService) with
+    public static EventRule Services { get; } = Lifecycle<Service>(service => service.Spec.Name, ServiceAttributes) with
     {
         Actions = [.. LifecycleActions, .. AutoscaleEvents.Actions],
     };
 
-    public static EventRule Nodes { get; } = Lifecycle<Node>(node => node.Description.Hostname, OfNode);
+    public static EventRule Nodes { get; } = Lifecycle<Node>(node => node.Description.Hostname, NodeAttributes);
 
     public static EventRule Volumes { get; } = new([.. LifecycleActions, "warning"], EmitVolume);
 
@@ -38,14 +39,14 @@ internal static class EventRules
     {
         var kind = StoredKinds.Of(change.Table);
         var (old, next) = ((T?)kind.Find(batch.Before, change.Key), (T?)kind.Find(batch.After, change.Key));
-        var action = old is null ? "create" : next is null ? "remove" : "update";
+        var action = (old, next) switch { (null, _) => "create", (_, null) => "remove", _ => "update" };
         var details = old is null || next is null || describeUpdate is null
             ? StringMap.Empty
             : describeUpdate(old, next);
-        var value = next ?? old;
-        batch.Add(change.Table, action, change.Key,
-            details.Add("name", value is null ? "" : name(value))
-                .WithNamespace((value as INamespaced)?.Namespace ?? ""));
+        var subject = next ?? old;
+        var attributes = details.Add("name", subject is null ? "" : name(subject));
+        var ns = (subject as INamespaced)?.Namespace ?? "";
+        batch.Add(change.Table, action, change.Key, attributes.WithNamespace(ns));
     });
 
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
@@ -54,14 +55,14 @@ internal static class EventRules
     /// <summary>The transient states before Running have no events. A restart in place counts as a failure.</summary>
     private static void EmitTask(EventBatch batch, Change change)
     {
-        if (change.Value is ServiceTask { Status.Restarts: > 0 } restarted
-            && restarted.Status.Restarts > batch.Before.Task(restarted.Id)?.Status.Restarts)
-            batch.Add(Table.Tasks, TaskState.Failed.Name(), restarted.Key, OfTask(restarted, batch.After));
-        if (change.Value is ServiceTask { Status.CurrentState: >= TaskState.Running and var state } task
-            && state != batch.Before.Task(task.Id)?.Status.CurrentState)
-            batch.Add(Table.Tasks, state.Name(), task.Key, OfTask(task, batch.After));
-        if (change.Value is ServiceTask changed)
-            QueueEvents.EmitTask(batch, changed);
+        if (change.Value is not ServiceTask task)
+            return;
+        if (task.Status.Restarts > 0 && task.Status.Restarts > batch.Before.Task(task.Id)?.Status.Restarts)
+            batch.Add(Table.Tasks, TaskState.Failed.Name(), task.Key, TaskAttributes(task, batch.After));
+        var state = task.Status.CurrentState;
+        if (state >= TaskState.Running && state != batch.Before.Task(task.Id)?.Status.CurrentState)
+            batch.Add(Table.Tasks, state.Name(), task.Key, TaskAttributes(task, batch.After));
+        QueueEvents.EmitTask(batch, task);
     }
 
     private static void EmitVolume(EventBatch batch, Change change)
@@ -78,7 +79,7 @@ internal static class EventRules
             batch.Add(Table.Volumes, "warning", name, attributes.Add("message", next.Warning));
     }
 
-    private static Attributes OfTask(ServiceTask task, StateSnapshot state)
+    private static Attributes TaskAttributes(ServiceTask task, StateSnapshot state)
     {
         var attributes = StringMap.Empty
             .Add("name", state.NameOf(task))
@@ -93,20 +94,21 @@ internal static class EventRules
         return task.Status.Error is { Length: > 0 } error ? attributes.Add("error", Truncate(error)) : attributes;
     }
 
-    private static Attributes OfService(Service old, Service next) => StringMap.Empty
+    private static Attributes ServiceAttributes(Service old, Service next) => StringMap.Empty
         .AddChange("image", old.Spec.Template.Container.Image, next.Spec.Template.Container.Image)
         .AddChange("replicas", Text(old.Spec.Mode.Replicas), Text(next.Spec.Mode.Replicas))
         .AddChange("updatestate", old.UpdateStatus?.State.Name() ?? "", next.UpdateStatus?.State.Name() ?? "")
         .AddRange(CanaryMessage(old, next));
 
-    /// <summary>Only with canary analysis, which managers before 0.3 reject. Their events have no message.</summary>
+    /// <summary>Managers before version 0.3 emit no message. They reject canary analysis, so adding the message only
+    /// for such services keeps the events of all versions equal.</summary>
     private static Attributes CanaryMessage(Service old, Service next) =>
         next.UpdateStatus?.Message is { Length: > 0 } message && message != old.UpdateStatus?.Message
         && CanaryOptions.HasAnalysis(next.Spec)
             ? StringMap.Empty.Add("message", message)
             : StringMap.Empty;
 
-    private static Attributes OfNode(Node old, Node next) => StringMap.Empty
+    private static Attributes NodeAttributes(Node old, Node next) => StringMap.Empty
         .AddChange("availability", old.Spec.Availability.Name(), next.Spec.Availability.Name())
         .AddChange("role", old.Spec.Role.Name(), next.Spec.Role.Name())
         .AddChange("state", old.Status.State.Name(), next.Status.State.Name())

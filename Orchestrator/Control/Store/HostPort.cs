@@ -10,16 +10,16 @@ public readonly record struct HostPort(PortProtocol Protocol, uint Number, strin
         where port.Mode == PublishMode.Host && port.Published != 0 && port.PublishedEnd == 0
         select Of(port);
 
-    /// <summary>The host ports that the task's node, not the scheduler, chose. Other tasks cannot use them.</summary>
+    /// <summary>The ephemeral host ports that the task's node chose. Other tasks cannot use them. The result excludes
+    /// the ports that the scheduler granted from a range.</summary>
     public static IEnumerable<HostPort> DynamicOf(ServiceTask task, ServiceSpec spec) =>
         task.Status.Ports.IsEmpty || spec.Endpoint is not { } endpoint
             ? []
             : from port in task.Status.Ports
               where port.Mode == PublishMode.Host && port.Published != 0
-                  && endpoint.Ports.Any(requested => requested is { Mode: PublishMode.Host, Published: 0 }
-                      && requested.Target == port.Target && requested.Protocol == port.Protocol)
-                  // A granted port is one that the scheduler chose from a range.
-                  && task.Grant?.Ports.Any(granted => Of(granted).ClashesWith(Of(port))) != true
+              where endpoint.Ports.Any(requested => requested is { Mode: PublishMode.Host, Published: 0 }
+                  && requested.Target == port.Target && requested.Protocol == port.Protocol)
+              where task.Grant?.Ports.Any(granted => Of(granted).ClashesWith(Of(port))) != true
               select Of(port);
 
     public static HostPort Of(PortConfig port) => new(port.Protocol, port.Published, port.HostIp);

@@ -23,15 +23,16 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     public static ImageManifest Read(ReadOnlyMemory<byte> json, string? contentType)
     {
         using var document = JsonDocument.Parse(json);
-        var root = Object(document.RootElement);
+        var root = AsObject(document.RootElement);
         var type = ManifestMediaTypes.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
-            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsKnown).Distinct()], "")
-            {
-                FirstImage = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
-                    .Select(entry => Text(entry, "digest")).FirstOrDefault(digest => ImageName.IsDigest(digest), ""),
-            };
-        var config = root.TryGetProperty("config", out var blob) ? Text(Object(blob), "digest") : "";
+        {
+            var platforms = list.EnumerateArray().Select(PlatformOf).Where(IsKnown).Distinct();
+            var linuxDigests = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
+                .Select(entry => Text(entry, "digest")).Where(digest => ImageName.IsDigest(digest));
+            return new ImageManifest(type, [.. platforms], "") { FirstImage = linuxDigests.FirstOrDefault("") };
+        }
+        var config = root.TryGetProperty("config", out var blob) ? Text(AsObject(blob), "digest") : "";
         return ImageName.IsDigest(config)
             ? new ImageManifest(type, [], config)
             : throw new JsonException("expected a version 2 manifest or a manifest list");
@@ -41,21 +42,21 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     public static ImmutableArray<ImagePlatform> ReadConfig(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        return new[] { Platform(Object(document.RootElement)) }.Where(IsKnown).ToImmutableArray();
+        return new[] { Platform(AsObject(document.RootElement)) }.Where(IsKnown).ToImmutableArray();
     }
 
     /// <summary>The paths of the <c>VOLUME</c> instructions in the blob that <see cref="Config"/> names.</summary>
     public static ImmutableArray<string> ReadVolumes(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        return Object(document.RootElement).TryGetProperty("config", out var config)
-            && Object(config).TryGetProperty("Volumes", out var volumes) && volumes.ValueKind == JsonValueKind.Object
+        return AsObject(document.RootElement).TryGetProperty("config", out var config)
+            && AsObject(config).TryGetProperty("Volumes", out var volumes) && volumes.ValueKind == JsonValueKind.Object
                 ? [.. volumes.EnumerateObject().Select(volume => volume.Name)]
                 : [];
     }
 
     private static ImagePlatform PlatformOf(JsonElement entry) =>
-        Object(entry).TryGetProperty("platform", out var platform) ? Platform(Object(platform)) : default;
+        AsObject(entry).TryGetProperty("platform", out var platform) ? Platform(AsObject(platform)) : default;
 
     private static ImagePlatform Platform(JsonElement part) =>
         new(Text(part, "architecture"), Text(part, "os"), Text(part, "variant"));
@@ -64,7 +65,7 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     private static bool IsKnown(ImagePlatform platform) =>
         platform.Os is { Length: > 0 } and not "unknown" && platform.Architecture is { Length: > 0 } and not "unknown";
 
-    private static JsonElement Object(JsonElement value) =>
+    private static JsonElement AsObject(JsonElement value) =>
         value.ValueKind == JsonValueKind.Object ? value : throw new JsonException("expected a JSON object");
 
     private static string Text(JsonElement part, string name) =>

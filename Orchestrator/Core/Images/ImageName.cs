@@ -35,7 +35,6 @@ public sealed record ImageName
 
     public ImageName WithoutDigest => this with { Digest = "" };
 
-    /// <summary>As it was written.</summary>
     public string Text => Name + (Tag.Length > 0 ? $":{Tag}" : "") + (Digest.Length > 0 ? $"@{Digest}" : "");
 
     private string TagOrDefault => Tag.Length > 0 ? Tag : DefaultTag;
@@ -86,10 +85,8 @@ public sealed record ImageName
         return true;
     }
 
-    /// <summary>It has a digest, or is an image ID.</summary>
     public static bool IsImmutable(string text) => text.Contains('@', StringComparison.Ordinal) || IsDigest(text);
 
-    /// <summary>A host with an optional port.</summary>
     public static bool IsRegistry(string text) =>
         Uri.TryCreate($"https://{text}/", UriKind.Absolute, out var address)
         && address is { UserInfo: "", AbsolutePath: "/", Query: "", Fragment: "" };

@@ -143,7 +143,7 @@ public static class GatewayOptions
     public static IEnumerable<string> PasswordFilesOf(IReadOnlyDictionary<string, string> labels) =>
         ScopedOptions.ValuesOf(labels, BasicAuth).Where(name => name.Length > 0);
 
-    /// <summary>The names of the configs with the domains' pages.</summary>
+    /// <summary>The names of the configs that contain the domains' error and maintenance pages.</summary>
     public static IEnumerable<string> ConfigsOf(IReadOnlyDictionary<string, string>? labels) =>
         labels?.ContainsKey(Domains.Label) == true
             ? ScopedOptions.ValuesOf(labels, RouteOptions.ErrorPages).SelectMany(pages => pages)
@@ -177,7 +177,7 @@ public static class GatewayOptions
         ImmutableSortedDictionary<string, string> labels, Func<string, string> rename) =>
         ScopedOptions.Rewrite(labels, RouteOptions.ForwardAuth, address => address!.Renamed(rename));
 
-    /// <summary>The tasks are on the ingress network only because the service has a domain.</summary>
+    /// <summary>Whether the tasks are on the ingress network only because the service has a domain.</summary>
     public static bool ChangesNetworks(ServiceSpec spec) =>
         spec is { Template.Networks.IsEmpty: true, Namespace.Length: 0 } && Domains.IsSet(spec)
         && spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) != true;

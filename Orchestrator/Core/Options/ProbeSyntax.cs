@@ -30,9 +30,12 @@ public static class ProbeSyntax
     };
 
     /// <returns>the command line of an exec probe; empty if the text is invalid</returns>
-    public static ImmutableArray<string> ArgumentsOf(string text) =>
-        OptionTypes.JsonList.Parse(text) is ([{ Length: > 0 }, ..] arguments, null)
-        && !arguments.Any(argument => argument.Contains('\0', StringComparison.Ordinal)) ? arguments : [];
+    public static ImmutableArray<string> ArgumentsOf(string text)
+    {
+        if (OptionTypes.JsonList.Parse(text) is not ([{ Length: > 0 }, ..] arguments, null))
+            return [];
+        return arguments.Any(argument => argument.Contains('\0', StringComparison.Ordinal)) ? [] : arguments;
+    }
 
     private static OptionType<string?> Target(string name, Func<string, string?> parse, string expected) =>
         new(name, text => parse(text) is { } target ? new(target) : new(null, expected));

@@ -11,7 +11,7 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
 
     public string Route => Host.Length + Path.Length == 0 ? "/" : Host + Path;
 
-    /// <summary>A route has one value for each option, or one for each header name.</summary>
+    /// <summary>Identifies the item in a list: a route has one value per option, or one per header name.</summary>
     internal string Key => Option.Type.AllowsCommas && Text is not null
         ? $"{Route} {NameOf(Option)}={Option.Type.ItemKey!(Text)}"
         : $"{Route} {NameOf(Option)}";
@@ -49,7 +49,8 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
 
     private static string NameOf(ServiceOption option) => option.Flag[FlagPrefix.Length..];
 
-    /// <summary>Does not validate the value, which the removal of an item omits.</summary>
+    /// <summary>Parses <c>[HOST][/PATH] OPTION=VALUE</c> or <c>[HOST][/PATH] no-OPTION</c>. The value is not validated,
+    /// because a command that removes an item may omit it.</summary>
     private static ScopedOption? ParseLine(string line)
     {
         if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scope, var setting])

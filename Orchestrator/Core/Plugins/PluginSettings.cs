@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>Compares the values of settings with a manifest. Pure.</summary>
+/// <summary>Checks a plugin's configured settings against those that its manifest declares. Pure.</summary>
 public static class PluginSettings
 {
     /// <summary>Adds the defaults. Undeclared values stay, so they can be set ahead of a plugin upgrade.</summary>
@@ -29,10 +29,9 @@ public static class PluginSettings
         var lacking = record.Points & ~manifest.Points;
         if (lacking != ExtensionPoints.None)
             return $"version {manifest.Version} lacks the extension point {string.Join(", ", PluginTerms.Of(lacking))}";
-        return manifest.Settings.FirstOrDefault(
-            setting => setting.Required && record.Settings.GetValueOrDefault(setting.Name, "").Length == 0) is { } unset
-            ? $"the required setting \"{unset.Name}\" is not set"
-            : null;
+        var unset = manifest.Settings.FirstOrDefault(
+            setting => setting.Required && record.Settings.GetValueOrDefault(setting.Name, "").Length == 0);
+        return unset is null ? null : $"the required setting \"{unset.Name}\" is not set";
     }
 
     public static bool IsSecret(PluginManifest? manifest, PluginRecord record, string name) =>

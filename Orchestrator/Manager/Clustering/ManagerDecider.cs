@@ -7,9 +7,9 @@ namespace Orchestrator.Manager.Clustering;
 /// <summary>Reconciles the Raft membership: one voter for each node with the manager role, and no others.</summary>
 /// <remarks>
 /// No step may leave fewer reachable voters than the new quorum. Such a step waits until unreachable voters return or
-/// are removed. A forced demotion waits too: it changes only the desired role, and its removal could not be committed.
-/// Removing an unreachable voter never reduces fault tolerance. An unreachable learner does not affect the quorum, so
-/// it stays until its node is demoted or removed, or rejoins as another member.
+/// are removed. Even a forced demotion waits, because Raft could not commit the removal; forcing only changes the
+/// desired role. Removing an unreachable voter never reduces fault tolerance. An unreachable learner does not affect
+/// the quorum, so it stays until its node is demoted or removed, or rejoins as another member.
 /// </remarks>
 internal static class ManagerDecider
 {
@@ -20,15 +20,15 @@ internal static class ManagerDecider
     {
         var undesired = view.Membership.Members.Where(member => !view.IsDesired(member)).ToArray();
         // Steps that cost no fault tolerance come first. Then reachable voters are removed, the leader last.
-        if (Replaced(view) is { } old)
+        if (SupersededMember(view) is { } old)
             return new ManagerStep.Remove(old, "its node has rejoined as another member");
-        if (Removable(view, undesired.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle)
-            return new ManagerStep.Remove(idle, NoLongerManager);
-        if (Promotable(view) is { } learner)
+        if (FirstRemovable(view, undesired.Where(member => !member.Votes || !view.IsReachable(member))) is { } inactive)
+            return new ManagerStep.Remove(inactive, NoLongerManager);
+        if (FirstPromotable(view) is { } learner)
             return new ManagerStep.Promote(learner);
-        if (Removable(view, undesired.Where(member => member.Id != view.Self)) is { } voter)
+        if (FirstRemovable(view, undesired.Where(member => member.Id != view.Self)) is { } voter)
             return new ManagerStep.Remove(voter, NoLongerManager);
-        if (Removable(view, undesired) is { } self)
+        if (FirstRemovable(view, undesired) is { } self)
             return new ManagerStep.TransferLeadership(self);
         // A new cluster has a leader before it has its first node.
         if (undesired is [var blocked, ..] && !view.Nodes.IsEmpty)
@@ -37,14 +37,14 @@ internal static class ManagerDecider
     }
 
     /// <summary>A node that lost its disk rejoins as another member. The old member never returns.</summary>
-    private static Member? Replaced(ManagerView view) => Removable(view, view.Membership.Members
+    private static Member? SupersededMember(ManagerView view) => FirstRemovable(view, view.Membership.Members
         .Where(member => !view.IsReachable(member) && view.OthersOf(member).Any(view.IsReachable)));
 
-    private static Member? Removable(ManagerView view, IEnumerable<Member> members) =>
+    private static Member? FirstRemovable(ManagerView view, IEnumerable<Member> members) =>
         members.FirstOrDefault(member => view.MarginWithout(member) >= 0);
 
     /// <summary>A promotion may raise the quorum by one, but the reachable learner adds that vote itself.</summary>
-    private static Member? Promotable(ManagerView view) => view.Membership.Members
+    private static Member? FirstPromotable(ManagerView view) => view.Membership.Members
         .FirstOrDefault(member => !member.Votes && view.IsDesired(member) && view.IsReachable(member)
             && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
 
@@ -57,7 +57,7 @@ internal static class ManagerDecider
 /// <summary>The leader's view of the actual and the desired Raft membership.</summary>
 internal sealed record ManagerView
 {
-    /// <summary>Promotion is tried up to this lag. Raft checks the exact lag, also in bytes, and may refuse.</summary>
+    /// <summary>A learner may be promoted up to this lag. Raft also checks the exact lag, and may refuse.</summary>
     private const ulong MaxLagEntries = 1000;
 
     public required Membership Membership { get; init; }
@@ -71,7 +71,6 @@ internal sealed record ManagerView
     /// <summary>The other members to which the leader is connected.</summary>
     public ImmutableSortedSet<MemberId> Reachable { get; init; } = [];
 
-    /// <summary>Members that have almost the whole log.</summary>
     public ImmutableSortedSet<MemberId> CaughtUp { get; init; } = [];
 
     public static ManagerView Of(MemberStatus status, SortedMap<Node> nodes) => new()
@@ -91,7 +90,6 @@ internal sealed record ManagerView
 
     public bool IsDesired(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
-    /// <summary>Each node with the manager role is exactly one voter, and there are no other members.</summary>
     public bool IsConverged() =>
         Membership.Members.All(member => member.Votes && IsDesired(member) && !OthersOf(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
@@ -112,7 +110,6 @@ internal abstract record ManagerStep
 
     internal sealed record Promote(Member Member) : ManagerStep;
 
-    /// <param name="Reason">for the log</param>
     internal sealed record Remove(Member Member, string Reason) : ManagerStep;
 
     /// <summary>The leader is to be removed: it transfers leadership, and the new leader removes it.</summary>

@@ -3,11 +3,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Events;
 
-/// <summary>A client's event filter. Every key must match with at least one of its values.</summary>
-/// <param name="tasks">include task events; Docker has none, so its clients get them only by filter</param>
+/// <summary>Applies the <c>--filter key=value</c> options of an event stream. Each key must match a value.</summary>
+/// <param name="tasks">whether to include task events without a task filter; Docker's clients expect none</param>
 internal sealed class EventFilter(FilterSet filters, bool tasks)
 {
-    private const string Task = "task";
+    private const string TaskType = "task";
 
     /// <summary>The cluster's event types, and those that only a Docker engine emits.</summary>
     private static readonly string[] Kinds =
@@ -17,21 +17,22 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
 
     /// <summary>Daemon events have no object, so label and object filters do not apply to them.</summary>
     public bool Matches(EventDto dto) =>
-        (dto.Type != Task || IncludesTasks)
+        (dto.Type != TaskType || IncludesTasks)
         && filters.Any("type", type => type == dto.Type)
         && filters.Any("event", action => action == dto.Action)
         && filters.Any("scope", scope => scope == dto.Scope)
         && (dto.Type == EventMapper.Daemon || MatchesActor(dto));
 
-    private bool IncludesTasks => tasks || filters["type"].Contains(Task) || filters[Task].Count > 0;
+    private bool IncludesTasks => tasks || filters["type"].Contains(TaskType) || filters[TaskType].Count > 0;
 
     private bool MatchesActor(EventDto dto) => filters.Labels("label", dto.Actor.Attributes)
-        && Kinds.All(kind => filters.Any(kind, value => Concerns(dto, kind, value)));
+        && Kinds.All(kind => filters.Any(kind, value => MatchesObject(dto, kind, value)));
 
-    /// <summary>A task or problem event also matches the objects that its attributes name.</summary>
-    private static bool Concerns(EventDto dto, string kind, string value) => kind == dto.Type
+    /// <summary>Matches a filter such as <c>service=web</c>. It selects the events of that service, and the task and
+    /// problem events whose attribute <c>service</c> names it.</summary>
+    private static bool MatchesObject(EventDto dto, string kind, string value) => kind == dto.Type
         ? MatchesName(value, dto.Actor)
-        : dto.Type is Task or ProblemEvents.Type && dto.Actor.Attributes.GetValueOrDefault(kind) == value;
+        : dto.Type is TaskType or ProblemEvents.Type && dto.Actor.Attributes.GetValueOrDefault(kind) == value;
 
     private static bool MatchesName(string value, EventActorDto actor) =>
         actor.Id.StartsWith(value, StringComparison.Ordinal)

@@ -43,15 +43,14 @@ internal static class ListeningPorts
     /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
     public static IEnumerable<uint> Of(int pid) => FindListening(pid) ?? [];
 
-    /// <summary>Whether the listening ports have open connections.</summary>
     /// <param name="onlyUnserved">count only connections that are not accepted yet, or have queued data</param>
     public static bool AreInUse(int pid, bool onlyUnserved) =>
         ReadTable(pid) is { } table && AreInUse(table, onlyUnserved);
 
     public static bool AreInUse(IReadOnlyCollection<string> table, bool onlyUnserved)
     {
-        var connections = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => IsOpen(state));
-        return connections.Any(ListeningIn(table).ToHashSet().Contains);
+        var ports = onlyUnserved ? PortsOf(table, IsUnserved) : PortsOf(table, (state, _) => Open.Contains(state));
+        return ports.Any(ListeningIn(table).ToHashSet().Contains);
     }
 
     /// <summary>The remote addresses of open proxy connections. Each of them carries a request, because proxies close
@@ -86,14 +85,12 @@ internal static class ListeningPorts
         && remote.Split(':')[0].Replace(Ipv4Mapped, "", StringComparison.Ordinal)
             is [_, _, >= '0' and <= '3', _, 'F', 'E', 'A', '9']; // any byte, 0 to 63, 254, 169
 
-    private static bool IsOpen(string state) => Open.Contains(state);
-
     /// <summary>Whether a connection waits to be accepted or has queued data.</summary>
     private static bool IsUnserved(string state, string queues)
     {
         if (Closing.Contains(state)) // a queued FIN alone does not count, because a dead client never acknowledges it
             return !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal);
-        var hasQueuedData = queues != EmptyQueues && (state == Listening || IsOpen(state));
+        var hasQueuedData = queues != EmptyQueues && (state == Listening || Open.Contains(state));
         return state == SynReceived || hasQueuedData;
     }
 

@@ -21,7 +21,8 @@ public sealed record PortScan
     [Key(2)] public DateTimeOffset? WatchUntil { get; init; }
 }
 
-/// <summary>Infers a domain's target port from the container's exposed ports, or its listening sockets. Pure.</summary>
+/// <summary>Infers the container port that receives a domain's requests, from the container's exposed ports or from
+/// periodic scans of its listening sockets. Pure.</summary>
 internal static class PortDetector
 {
     /// <summary>Programs open their ports one by one, so a set of ports must be stable for this long.</summary>
@@ -36,7 +37,6 @@ internal static class PortDetector
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether scans continue: no port was found yet, or the watch time has not ended.</summary>
     public static bool IsScanning(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
         && (task.Scan is null
             ? task.Status.Detected is not { Listening.IsEmpty: false }
@@ -50,14 +50,14 @@ internal static class PortDetector
     private static bool InfersPort(TaskRecord task) =>
         task.Assignment.PortDetection != PortDetection.Observed && IsScanning(task);
 
-    /// <summary>Adds the detected ports to the status, and keeps the task Starting while its port is unclear.</summary>
+    /// <summary>Adds the detected ports to the status, and keeps the task Starting until its port is known.</summary>
     public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
     {
         var (previous, mode) = (task.Status, task.Assignment.PortDetection);
         if (mode == PortDetection.None)
             return status with { Detected = previous.Detected };
         var exposed = previous.Detected?.Exposed ?? ExposedPort(running);
-        var listening = task.Scan is { ChangedAt: null } scan ? scan.Listening : previous.Detected?.Listening ?? [];
+        var listening = task.Scan is { ChangedAt: null } stable ? stable.Listening : previous.Detected?.Listening ?? [];
         status = status with
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
@@ -84,7 +84,7 @@ internal static class PortDetector
             return null;
         var interval = task.Scan switch
         {
-            null => TimeSpan.FromTicks( // no port yet: backs off to a tenth of the container's age
+            null => TimeSpan.FromTicks( // no port is open yet, so back off to a tenth of the container's age
                 Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinInterval.Ticks, MaxInterval.Ticks)),
             { ChangedAt: null } => MaxInterval, // the ports are stable
             _ => StableTime,
@@ -107,7 +107,8 @@ internal static class PortDetector
             view.Seen is InspectResult.Seen seen ? seen with { ProbedAt = at } : view.Seen);
     }
 
-    /// <summary>Ignores an empty result, because a program that restarts its server briefly has no open port.</summary>
+    /// <summary>Marks the ports as stable once they have not changed for <see cref="StableTime"/>. An empty scan is
+    /// ignored, because a program that restarts its server briefly has no open port.</summary>
     private static PortScan? Debounce(PortScan? before, ImmutableArray<int> ports, DateTimeOffset at) => before switch
     {
         null => ports.IsEmpty ? null : new() { Listening = ports, ChangedAt = at, WatchUntil = at + WatchTime },

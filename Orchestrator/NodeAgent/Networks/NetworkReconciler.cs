@@ -79,14 +79,14 @@ internal sealed partial class NetworkReconciler : IDisposable
     private NetworkView? _conntrackView;
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
-    /// <summary>Incremented if the router or VXLAN device is recreated, a subnet is added or policies change.</summary>
+    /// <summary>Incremented when maintenance is needed: for a new router, VXLAN device, subnet or policy.</summary>
     private volatile int _generation = 1;
 
     /// <summary>The generation at which the last completed <see cref="MaintainAsync"/> began.</summary>
     private volatile int _observedGeneration;
 
     /// <summary>The inputs of the last repair of the router's nftables sets.</summary>
-    private (NetworkIntent? Desired, string Links, string Resolvers) _repairedSets;
+    private (NetworkIntent? Desired, string Links, string Resolvers) _lastSetRepairInputs;
     private string _hostRules = ""; // the host's nftables rules, as last written
     private string _hostListing = ""; // as nft listed them then, to detect external changes; empty if unknown
     private string _dnsTable = "";
@@ -123,14 +123,14 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     internal ProxyReconciler Proxy { get; }
 
-    /// <summary>The service mesh's redirection that the router's rules currently implement.</summary>
+    /// <summary>The redirection to the service mesh's proxy that the router's rules currently implement.</summary>
     internal MeshRedirect Mesh { get; private set; } = MeshRedirect.None;
 
     internal string Netns => _router.Netns;
 
-    internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet; // of the underlay
+    internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet; // the MTU of the underlay network
 
-    /// <summary>The MTU of tasks.</summary>
+    /// <summary>The MTU of the tasks' interfaces.</summary>
     internal int Mtu => _vxlan?.Mtu ?? VxlanSpec.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
 
     /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
@@ -161,7 +161,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             var repair = fullCheck && IsRepairDue(); // a repair starts many processes, so it runs only when due
             if (_routerState is null || repair || !SamePeers(_applied?.View, intent.View))
                 await EnsureRouterAsync(intent.View, ct);
-            // Allow-lists come first, so that every caller that has a route is already listed.
+            // Network policies come first, so that each allowed caller is in the allow-lists before it has a route.
             await Policies.FilterAsync(intent, isUnknown: _routerState is null, ct);
             _hostPorts = _hostPorts.Next(intent.Published);
             await RouteAsync(intent, fullCheck, onRouted, ct);
@@ -189,7 +189,6 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <summary>Keeps the helper running and repairs external changes. No connection waits for this work.</summary>
     /// <param name="fullCheck">check everything, not only that the helper is running</param>
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
-    /// <exception cref="NetworkException">maintenance failed</exception>
     internal async Task<NetworkView?> MaintainAsync(bool fullCheck, CancellationToken ct)
     {
         var generation = _generation;
@@ -204,11 +203,11 @@ internal sealed partial class NetworkReconciler : IDisposable
         await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(TunneledPort(view), ct));
         var resolvers = DnsServers.NftSetScript(_settings.Resolvers);
         var inputs = (intent, string.Join(' ', _router.ReadDeviceNames()), resolvers);
-        if (!IsMaintained || inputs != _repairedSets)
+        if (!IsMaintained || inputs != _lastSetRepairInputs)
         {
             await Connector.RepairAsync(ct);
             await _programs.RunAsync(_router.Netns, Nft, resolvers, ct);
-            _repairedSets = inputs;
+            _lastSetRepairInputs = inputs;
         }
         _observedGeneration = generation;
         return view;
@@ -249,7 +248,7 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private bool IsRepairDue()
     {
-        // During boot, HostForwarding waits for the engine. No event signals the end of that wait, so keep repairing.
+        // During boot, enabling IP forwarding waits for the Docker engine. No event signals the end of that wait.
         var isBooting =
             Environment.TickCount64 < (_settings.EngineBootTime + (3 * _settings.CheckInterval)).TotalMilliseconds;
         return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsConverged();

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The agent's persisted state of one task.</summary>
+/// <summary>The node agent's persisted state of one task.</summary>
 [MessagePackObject]
 public sealed record TaskRecord
 {
@@ -21,7 +21,6 @@ public sealed record TaskRecord
     /// <summary>The runtime has accepted a start, so the task must not be started again.</summary>
     [Key(3)] public bool Started { get; init; }
 
-    /// <summary>The runtime has completed a stop.</summary>
     [Key(4)] public bool Stopped { get; init; }
 
     /// <summary>The task is being stopped because its health check failed.</summary>
@@ -42,7 +41,6 @@ public sealed record TaskRecord
     /// <summary>A message for the user from the task's preparation. Included in every later status.</summary>
     [Key(10)] public string Notice { get; init; } = "";
 
-    /// <summary>The result of the readiness probe, if there is one.</summary>
     [Key(11)] public bool IsReady { get; init; }
 
     /// <summary>Why the readiness probe fails, once the failure is reportable; otherwise empty.</summary>
@@ -75,7 +73,7 @@ public sealed record TaskRecord
     /// <inheritdoc cref="TaskStatus.HasUnappliedUploads"/>
     [Key(21)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Null unless the task has rejoined load balancing while it was stopping.</summary>
+    /// <summary>Null unless the stopping task has rejoined load balancing while it waits for long requests.</summary>
     [Key(22)] public LongRequests? LongRequests { get; init; }
 
     /// <summary>The node stops the task because the host is shutting down, not at the managers' request.</summary>
@@ -126,21 +124,21 @@ public sealed record TaskRecord
     /// </summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
-        && (Status.State <= TaskState.Starting || MayRestartExclusively())
+        && (Status.State <= TaskState.Starting || IsExclusiveAndMayRestart())
             ? this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } }
             : this;
 
-    private bool MayRestartExclusively() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
+    private bool IsExclusiveAndMayRestart() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
         && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
 
-    /// <summary>Lets the task start once its <see cref="Assignment.StartsAfter"/> has ended.</summary>
+    /// <summary>Lets the task start if <paramref name="other"/> is the task that it waits for, and has ended.</summary>
     public TaskRecord AfterPredecessor(TaskRecord other) =>
         Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
         && other.Status.State.IsTerminal()
             ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
             : this;
 
-    /// <summary>Never goes backwards during a restart: within a state, managers ignore an older status.</summary>
+    /// <summary>Never goes backwards during a restart, because managers ignore an older status of one state.</summary>
     public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
         Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
@@ -187,7 +185,7 @@ public sealed record TaskRecord
     public bool HasPodContainer(ContainerObservation container) => IsPod && container.NameInPod.Length > 0
         && (Pod?.Find(container.NameInPod)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
 
-    /// <summary>Init container and sidecar ids. Until the first inspection, only the status has them.</summary>
+    /// <summary>The IDs of init containers and sidecars. Only the status has them until the first inspection.</summary>
     public IEnumerable<string> PodContainerIds() => (Pod?.Containers ?? [])
         .Where(container => container.Name != PodRole.Pause).Select(container => container.ContainerId)
         .Union(Status.Containers.Select(container => container.ContainerId)).Where(id => id.Length > 0);
@@ -201,9 +199,9 @@ public sealed record TaskRecord
 
     /// <summary>Whether to resend the status, given the status that the managers sent with an assignment.</summary>
     public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !AddsNothingTo(known)
-        && (isCompleteSet // a new session
-            || !Status.ImageVolumes.IsEmpty // managers of version 0.3 drop them
-            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned)); // a restored cluster
+        && (isCompleteSet // the agent has reconnected, and received all of its assignments
+            || !Status.ImageVolumes.IsEmpty // managers of version 0.3 do not store this field
+            || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned)); // the cluster was restored
 
     public bool AddsNothingTo(TaskStatus known) =>
         Status.State < known.State

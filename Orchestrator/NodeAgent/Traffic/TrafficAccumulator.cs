@@ -2,20 +2,20 @@ namespace Orchestrator.NodeAgent.Traffic;
 
 /// <summary>
 /// Sums the counters of a node's proxy processes, so that totals do not fall when a proxy is replaced. Requests between
-/// a proxy's last reading and its exit are lost. It keeps Prometheus series (per service and caller), a sliding window
-/// of recent requests, and the first attempts of requests per service revision. Not thread-safe.
+/// a proxy's last reading and its exit are lost. The class keeps Prometheus series (per service and caller), a sliding
+/// window of recent requests, and counts of first attempts (not retries) per service revision. Not thread-safe.
 /// </summary>
 /// <param name="firstReadingIsBaseline">
-/// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart
+/// set if the proxies ran before the daemon restarted; Prometheus would read their earlier counts as an increase
 /// </param>
 internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
 {
     public static readonly TimeSpan MaxWindow = TimeSpan.FromSeconds(30);
 
-    /// <summary>Readings within this time share an interval, which bounds the number of intervals.</summary>
+    /// <summary>The minimum length of the sliding window's intervals, which bounds their number.</summary>
     private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long idle counters are kept, and those of an absent proxy, which may report again.</summary>
+    /// <summary>How long idle counters are kept. A missing proxy's are kept too, as it may report again.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, Timestamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
@@ -36,9 +36,8 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
     public ImmutableArray<TaskId> Ejected =>
         [.. _latestReports.Where(report => !report.IsDraining).SelectMany(report => report.Ejected).Distinct()];
 
-    public IEnumerable<AttemptCounters> Attempts => _attempts.Values.Select(row => row.Value);
+    public IEnumerable<AttemptCounters> Attempts => _attempts.Values.Select(counters => counters.Value);
 
-    /// <param name="config">supplies the names of the services and callers</param>
     /// <param name="now">the time of a monotonic clock</param>
     public void Add(ImmutableArray<ProxyReport> reports, ProxyConfig config, TimeSpan now)
     {
@@ -64,9 +63,9 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
     public ImmutableArray<RequestCounters> Recent() =>
     [
         .. _latestReports.SelectMany(report => report.Requests)
-            .Select(row => new RequestCounters { Service = row.Service, Caller = row.Caller })
+            .Select(counters => new RequestCounters { Service = counters.Service, Caller = counters.Caller })
             .Concat(_intervals.SelectMany(interval => interval.Value.Values))
-            .GroupBy(row => (row.Service, row.Caller), (_, rows) => rows.Aggregate(RequestSums.Plus)),
+            .GroupBy(counters => (counters.Service, counters.Caller), (_, group) => group.Aggregate(RequestSums.Plus)),
     ];
 
     /// <returns>null if the node has no proxy and no recent requests</returns>
@@ -76,7 +75,7 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
             return null;
         var ejected = Ejected.ToHashSet();
         return new TrafficTotals(
-            [.. _series.Select(row => KeyValuePair.Create(row.Key, row.Value.Value))],
+            [.. _series.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Value))],
             [
                 .. _services.DistinctBy(service => (service.Namespace, service.Name)).Select(service =>
                     KeyValuePair.Create(service, service.Tasks.Count(task => ejected.Contains(task.Id)))),
@@ -86,18 +85,18 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
 
     private void AddRequests(ProxyReport report, ProxyReport before, SeriesNames names, TimeSpan now)
     {
-        var earlier = before.Requests.ToLookup(row => (row.Service, row.Caller));
-        foreach (var row in report.Requests)
+        var earlier = before.Requests.ToLookup(counters => (counters.Service, counters.Caller));
+        foreach (var counters in report.Requests)
         {
-            var key = (row.Service, row.Caller);
-            var increase = row.Since(earlier[key].FirstOrDefault());
+            var key = (counters.Service, counters.Caller);
+            var increase = counters.Since(earlier[key].FirstOrDefault());
             var isIdle = increase is { Retries: 0, Limited: 0, Seconds: 0 } && increase.Total() == 0
                 && increase.Buckets.Sum() == 0;
-            if (!isIdle && _intervals is [.., { Value: var interval }])
-                interval[key] = increase.Plus(interval.GetValueOrDefault(key));
-            if (names.Of(row) is not { } series)
+            if (!isIdle && _intervals is [.., { Value: var newest }])
+                newest[key] = increase.Plus(newest.GetValueOrDefault(key));
+            if (names.Of(counters) is not { } series)
                 continue;
-            // An idle row creates a missing series, but does not delay the expiry of an existing one.
+            // Idle counters create a missing series, but do not delay the expiry of an existing one.
             if (!isIdle || (!_series.ContainsKey(series) && names.Exists(series)))
                 _series[series] = new(increase.Plus(_series.GetValueOrDefault(series)?.Value), now);
         }
@@ -105,24 +104,24 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
 
     private void AddAttempts(ProxyReport report, ProxyReport before, TimeSpan now)
     {
-        var earlier = before.Attempts.ToLookup(row => (row.Service, row.Revision));
-        foreach (var row in report.Attempts)
+        var earlier = before.Attempts.ToLookup(counters => (counters.Service, counters.Revision));
+        foreach (var counters in report.Attempts)
         {
-            var key = (row.Service, row.Revision);
-            var increase = AttemptTally.Of(row).Since(AttemptTally.Of(earlier[key].FirstOrDefault()));
+            var key = (counters.Service, counters.Revision);
+            var increase = AttemptTally.Of(counters).Since(AttemptTally.Of(earlier[key].FirstOrDefault()));
             if (increase == default)
                 continue;
             var total = increase.Plus(AttemptTally.Of(_attempts.GetValueOrDefault(key)?.Value));
-            _attempts[key] = new(row with { Attempts = total.Attempts, Failures = total.Failures }, now);
+            _attempts[key] = new(counters with { Attempts = total.Attempts, Failures = total.Failures }, now);
         }
     }
 
-    private static void Expire<TKey, T>(Dictionary<TKey, Timestamped<T>> rows, TimeSpan now, Func<TKey, bool> isKept)
+    private static void Expire<TKey, T>(Dictionary<TKey, Timestamped<T>> items, TimeSpan now, Func<TKey, bool> isKept)
         where TKey : notnull
     {
-        foreach (var (key, row) in rows)
-            if (now - row.At > Retention && !isKept(key))
-                rows.Remove(key);
+        foreach (var (key, item) in items)
+            if (now - item.At > Retention && !isKept(key))
+                items.Remove(key);
     }
 
     private sealed record Timestamped<T>(T Value, TimeSpan At);
@@ -134,25 +133,25 @@ internal sealed class TrafficAccumulator(bool firstReadingIsBaseline)
         private readonly ILookup<string, ProxyCaller> _callers =
             config.Callers.ToLookup(caller => caller.Service.Value, StringComparer.Ordinal);
 
-        private readonly HashSet<string> _known =
+        private readonly HashSet<string> _fullNames =
         [
             .. config.Services.Select(service => FullName(service.Namespace, service.Name)),
             .. config.Callers.Select(caller => FullName(caller.Namespace, caller.Name)),
         ];
 
         /// <returns>null for a removed service</returns>
-        public TrafficSeries? Of(RequestCounters row)
+        public TrafficSeries? Of(RequestCounters counters)
         {
-            if (_byId[row.Service].FirstOrDefault() is not { } service)
+            if (_byId[counters.Service].FirstOrDefault() is not { } service)
                 return null;
-            var isGateway = row.Caller == RequestCounters.GatewayCaller;
-            var name = isGateway ? row.Caller : CallerName(row.Caller, service);
+            var isGateway = counters.Caller == RequestCounters.GatewayCaller;
+            var name = isGateway ? counters.Caller : CallerName(counters.Caller, service);
             return new TrafficSeries(service.Namespace, service.Name, name, isGateway);
         }
 
-        public bool Exists(TrafficSeries series) => _known.Contains(FullName(series.Namespace, series.Service))
-            && (series.IsGateway || _known.Contains(series.Caller)
-                || _known.Contains(FullName(series.Namespace, series.Caller)));
+        public bool Exists(TrafficSeries series) => _fullNames.Contains(FullName(series.Namespace, series.Service))
+            && (series.IsGateway || _fullNames.Contains(series.Caller)
+                || _fullNames.Contains(FullName(series.Namespace, series.Caller)));
 
         private string CallerName(string callerId, ProxyService service)
         {

@@ -8,29 +8,28 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored
 /// Kubernetes objects into a stack twice: as they are before the command, and as they are after it. Pure.</summary>
-/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full, and other objects get
-/// only the difference between the two translations. An origin is the <c>Kind/name</c> of the Kubernetes object from
-/// which a service, secret or config was translated. Secrets and configs are both called files.</remarks>
+/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full. Any other object is
+/// updated only by the difference between the two translations. An origin is the <c>Kind/name</c> of the Kubernetes
+/// object from which a service, secret or config was translated. Secrets and configs are both called files.</remarks>
 internal sealed class ApplySteps
 {
     private readonly StackState _state;
     private readonly AppliedPlan _before;
     private readonly AppliedPlan _after;
     private readonly HashSet<string> _targets;
-    private readonly IReadOnlyCollection<string> _deleted;
+    private readonly IReadOnlyCollection<string> _deletedOrigins;
     private readonly Func<Manifest?, AppliedPlan> _translateWithout;
 
-    /// <param name="deleted">the origins of the objects to delete</param>
     /// <exception cref="ComposeException">an object is invalid, or needs an object that is being deleted</exception>
     public ApplySteps(
-        string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
+        string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
     {
-        (_state, _deleted) = (state, deleted);
-        _targets = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deleted];
+        (_state, _deletedOrigins) = (state, deletedOrigins);
+        _targets = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
         var stored = StoredObject.In(state);
         var existing = ExistingObjects.In(ns, state, StackNames.Applied);
         _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
-        // Another command has removed the services of these objects. They must not be created again.
+        // A stored workload is orphaned if another command has removed its service. It must not be created again.
         Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
         var kept = stored.Where(obj => !_targets.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
@@ -41,10 +40,8 @@ internal sealed class ApplySteps
         Plan = PlanToSend();
     }
 
-    /// <summary>The origins of stored workloads that have no service.</summary>
     public ImmutableHashSet<string> Orphaned { get; }
 
-    /// <summary>The part of the translation that is to be sent.</summary>
     public StackPlan Plan { get; }
 
     /// <summary>The quota update, in which -1 removes a limit; null unless a ResourceQuota is a target.</summary>
@@ -63,7 +60,7 @@ internal sealed class ApplySteps
     {
         var earlierCounts = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
         var given = givenFiles.ToHashSet();
-        // If two objects have the same warning, the one in the given files counts as new.
+        // Earlier warnings cancel out equal new ones. The given files sort last, so that their warnings are kept.
         foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Location.Source)))
             if (earlierCounts.GetValueOrDefault(warning.Text) > 0)
                 earlierCounts[warning.Text]--;
@@ -117,14 +114,14 @@ internal sealed class ApplySteps
         };
     }
 
-    /// <summary>Prunes only the files of targets, because the translation may omit those of other stored Secrets and
+    /// <summary>Limits pruning to the files of targets, because the translation may omit the files of other Secrets and
     /// ConfigMaps. All files of a deleted object are removed, even if a workload still refers to its keys.</summary>
     private ImmutableArray<TaskFileDto> FilesToRemove(
         ImmutableArray<TaskFileDto> pruned, IReadOnlyList<TaskFileDto> existing) =>
         [.. pruned.Where(file => IsTarget(file.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
 
     private bool BelongsToDeletedObject(TaskFileDto file) => StackNames.Of(file.Spec.Labels) == StackNames.Applied
-        && _deleted.Contains(StackNames.OriginOf(file.Spec.Labels));
+        && _deletedOrigins.Contains(StackNames.OriginOf(file.Spec.Labels));
 
     private static IEnumerable<string?> MountSourcesOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
@@ -157,19 +154,19 @@ internal sealed class ApplySteps
         return before is not null && LiveService(service.Spec.Name) is { } live ? Merge(service, before, live) : null;
     }
 
-    /// <summary>Applies the translations' difference to the live spec (three-way merge); null if they match.</summary>
+    /// <summary>Merges the change between the translations into the live spec; null if nothing changes.</summary>
     private PlannedService? Merge(PlannedService service, PlannedService before, ServiceDto live)
     {
         // A job keeps its template, because a new one would run it again.
         var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
-        var raisesMinimum = after.Mode is { Replicated.Replicas: null }
+        var raisesMinReplicas = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
         // If the command applies the autoscaler, compare it with the live service instead of the stored autoscaler.
         var baseline = HasTargetAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
-        if (!raisesMinimum && SpecMerge.AreSame(baseline, after))
+        if (!raisesMinReplicas && SpecMerge.AreSame(baseline, after))
             return null;
         var merged = SpecMerge.Onto(live.Spec, baseline, after);
-        return service with { Spec = raisesMinimum ? merged with { Mode = after.Mode } : merged };
+        return service with { Spec = raisesMinReplicas ? merged with { Mode = after.Mode } : merged };
     }
 
     private static bool IsOneTimeJob(ServiceDto service) =>
@@ -192,7 +189,7 @@ internal sealed class ApplySteps
             || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
     }
 
-    /// <summary>Sends targets, new Services, and changed Services that still exist.</summary>
+    /// <summary>A Kubernetes Service is sent if it is a target, is new, or has changed and still exists.</summary>
     private bool ShouldSend(ServiceNameSpecDto name) => IsTarget(name.Labels)
         || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
         || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
@@ -214,8 +211,9 @@ internal sealed class ApplySteps
         bool IsInUse(string file) => names.Contains(file) || services.Any(service => usesFile(service.Spec, file));
     }
 
-    private long? LimitUpdate(Func<QuotaDto, long?> read) =>
-        read(_after.Quota ?? new()) ?? (read(_before.Quota ?? new()) is null ? null : -1);
+    /// <returns>the new limit; -1 if the command removes the limit; null if neither translation has one</returns>
+    private long? LimitUpdate(Func<QuotaDto, long?> limitOf) =>
+        limitOf(_after.Quota ?? new()) ?? (limitOf(_before.Quota ?? new()) is null ? null : -1);
 
     private bool IsTarget(IReadOnlyDictionary<string, string>? labels) =>
         StackNames.OriginOf(labels) is { } origin && _targets.Contains(origin);

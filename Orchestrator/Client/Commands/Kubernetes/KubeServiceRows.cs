@@ -25,8 +25,8 @@ internal static class KubeServiceRows
             where port.PublishMode != "host" && SlotTargets.PortIncludes(port.Name, backend)
             orderby SlotTargets.IsSlotPort(port.Name) descending
             select port).ToList();
-        var ports = spec.Ports!.Select(port => new KubePort(port.Port, port.TargetPort, port.Protocol!, published
-            .Find(item => item.TargetPort == port.TargetPort && item.Protocol == port.Protocol)?.PublishedPort ?? 0));
+        var ports = spec.Ports!.Select(port =>
+            new KubePort(port.Port, port.TargetPort, port.Protocol!, NodePortOf(port.TargetPort, port.Protocol)));
         var shown = new KubeName(KubeKind.Service, KubeWorkload.ShownName(spec.Name, spec.Labels));
         var row = new KubeRow(shown, name.Id, name.CreatedAt)
         {
@@ -36,6 +36,9 @@ internal static class KubeServiceRows
         };
         var address = spec.Headless ? "None" : name.Addresses is [var first, ..] ? first : null;
         return WithPorts(row, address, [.. ports], spec.ExternalName);
+
+        uint NodePortOf(uint target, string? protocol) =>
+            published.Find(port => port.TargetPort == target && port.Protocol == protocol)?.PublishedPort ?? 0;
     }
 
     /// <summary>For a service that is not from a manifest, and so has its own DNS name and address.</summary>
@@ -50,17 +53,17 @@ internal static class KubeServiceRows
         return WithPorts(row, service.Endpoint.VirtualIps is [.., var last] ? last.Addr : "None", [.. ports], null);
     }
 
-    private static KubeRow WithPorts(KubeRow row, string? address, KubePort[] ports, string? external)
+    private static KubeRow WithPorts(KubeRow row, string? address, KubePort[] ports, string? externalName)
     {
         address = address?.Split('/')[0];
-        var type = external is not null ? "ExternalName"
-            : ports.Any(port => port.NodePort > 0) ? "NodePort" : "ClusterIP";
+        var typeByPorts = ports.Any(port => port.NodePort > 0) ? "NodePort" : "ClusterIP";
+        var type = externalName is null ? typeByPorts : "ExternalName";
         return row with
         {
             Cells =
             [
                 ("TYPE", type), ("CLUSTER-IP", address ?? KubeRow.None),
-                ("EXTERNAL-IP", external ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
+                ("EXTERNAL-IP", externalName ?? (type == "NodePort" ? "<nodes>" : KubeRow.None)),
                 ("PORT(S)", KubeRow.List(ports.Select(port => KubeRow.Count(port.Port)
                     + (port.NodePort > 0 ? $":{KubeRow.Count(port.NodePort)}" : "")
                     + $"/{port.Protocol.ToUpperInvariant()}"))),
@@ -69,7 +72,7 @@ internal static class KubeServiceRows
             {
                 ["type"] = type,
                 ["clusterIP"] = address,
-                ["externalName"] = external,
+                ["externalName"] = externalName,
                 ["ports"] = new JsonArray([.. ports.Select(port => new JsonObject
                 {
                     ["port"] = port.Port, ["targetPort"] = port.Target, ["protocol"] = port.Protocol.ToUpperInvariant(),

@@ -15,7 +15,7 @@ internal enum MembershipStep
 /// <summary>The steps of <c>machine add</c> on one host, in the order of <see cref="Describe"/>.</summary>
 internal sealed record AddPlan(MembershipStep Membership)
 {
-    /// <summary>Null for a node of the cluster: only <c>machine upgrade</c> restarts those.</summary>
+    /// <summary>Null if the host is already a node, because only <c>machine upgrade</c> restarts a node.</summary>
     public Installation? Installation { get; init; }
 
     public IReadOnlyList<string> Packages { get; init; } = [];
@@ -55,7 +55,7 @@ internal sealed class AddPlanner(
     private const int MaxClockSeconds = 300;
     private const int WarnClockSeconds = 10;
 
-    private static readonly Version NetworkKernel = new(5, 10);
+    private static readonly Version MinKernelForNetworks = new(5, 10);
     private static readonly Version MinRestic = new(0, 14);
 
     private readonly Dictionary<string, string> _plannedNames = new(StringComparer.OrdinalIgnoreCase);
@@ -97,7 +97,7 @@ internal sealed class AddPlanner(
 
     /// <summary>The addresses from which a host may connect to the other nodes.</summary>
     public IEnumerable<IPAddress> CandidateAddresses(MachineFacts facts) =>
-        facts.Addresses.Where(Matches).Select(local => local.Address);
+        facts.Addresses.Where(MatchesAdvertise).Select(local => local.Address);
 
     private static void CheckDaemon(MachineFacts facts, InfoDto? info, List<string> problems)
     {
@@ -108,7 +108,6 @@ internal sealed class AddPlanner(
             problems.Add("A daemon runs outside the systemd service. Stop it first.");
     }
 
-    /// <summary>Checks a manager's port, and chooses <see cref="AddPlan.Advertise"/>.</summary>
     private IPAddress? PlanAddress(
         MachineFacts facts, MembershipStep step, List<string> problems, List<string> warnings)
     {
@@ -181,7 +180,7 @@ internal sealed class AddPlanner(
         }
         packages.AddRange([.. Missing("wg", "wireguard-tools"), .. Missing("restic", "restic")]);
         packages.AddRange(Missing("update-ca-certificates", "ca-certificates"));
-        // Only recommended by docker.io, but on such a kernel no container starts without it.
+        // docker.io only recommends this package, but no container starts without it if the kernel has AppArmor.
         if (needsDocker && facts.Has("apparmor"))
             packages.AddRange(Missing("apparmor_parser", "apparmor"));
         if (packages.Count > 0 && facts.Dpkg == "interrupted")
@@ -203,15 +202,16 @@ internal sealed class AddPlanner(
             problems.Add($"The host's clock is {seconds} s {direction} this computer's. Synchronize both with NTP.");
         else if (seconds > WarnClockSeconds)
             warnings.Add($"the host's clock is {seconds} s {direction} this computer's");
-        if (facts.Kernel is { } kernel && kernel < NetworkKernel)
-            warnings.Add($"networks and the routing mesh need Linux {NetworkKernel} or later, not {kernel}");
+        if (facts.Kernel is { } kernel && kernel < MinKernelForNetworks)
+            warnings.Add($"networks and the routing mesh need Linux {MinKernelForNetworks} or later, not {kernel}");
     }
 
     private IPAddress? AddressOf(MachineFacts facts, List<string> problems)
     {
-        var matching = facts.Addresses.Where(Matches).ToList();
-        var candidates = matching.Where(local => local.Address.AddressFamily == AddressFamily.InterNetwork).ToList();
-        if ((candidates.Count > 0 ? candidates : matching) is [var only])
+        var matching = facts.Addresses.Where(MatchesAdvertise).ToList();
+        var ipv4 = matching.Where(local => local.Address.AddressFamily == AddressFamily.InterNetwork).ToList();
+        var preferred = ipv4.Count > 0 ? ipv4 : matching;
+        if (preferred is [var only])
             return only.Address;
         var all = string.Join(", ", facts.Addresses.Select(local => local.ToString()).DefaultIfEmpty("none"));
         problems.Add($"The host has {(matching.Count == 0 ? "no address" : "several addresses")}"
@@ -220,7 +220,7 @@ internal sealed class AddPlanner(
         return null;
     }
 
-    private bool Matches(MachineAddress local) => advertise switch
+    private bool MatchesAdvertise(MachineAddress local) => advertise switch
     {
         null => !local.Interface.StartsWith("docker", StringComparison.Ordinal)
             && !local.Interface.StartsWith("br-", StringComparison.Ordinal)

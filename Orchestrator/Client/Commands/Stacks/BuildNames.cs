@@ -19,24 +19,24 @@ internal static class BuildNames
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         var builtNow = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
-        var pushed = await PrivateTagsAsync(run, ct);
-        if ((builtNow.Count == 0 && pushed.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
+        var pushedTags = await PrivateTagsAsync(run, ct);
+        if ((builtNow.Count == 0 && pushedTags.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
             return names;
         var stored = await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
-        var deployed = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
+        var deployedRepos = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
             .ToHashSet();
         var defaultNames = plan.Services.Select(service => $"{service.Spec.Name}:latest")
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
             var privateName = PrivateImages.NameOf(caller.Namespace, image);
-            var isAvailable = builtNow.Contains(image) || pushed.Contains(privateName);
-            if (isAvailable && (IsDeployed(privateName) || BecomesPrivate(image))) // a stack keeps a private name
+            var isAvailable = builtNow.Contains(image) || pushedTags.Contains(privateName);
+            if (isAvailable && (IsDeployed(privateName) || BecomesPrivate(image))) // a deployed private name is kept
                 names[image] = privateName;
         }
         return names;
 
-        bool IsDeployed(string image) => deployed.Contains(PrivateImages.RepositoryOf(image));
+        bool IsDeployed(string image) => deployedRepos.Contains(PrivateImages.RepositoryOf(image));
 
         bool BecomesPrivate(string image)
         {

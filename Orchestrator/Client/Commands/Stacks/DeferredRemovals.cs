@@ -8,11 +8,10 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// after the stack converges, because old tasks still call them during an update or after it fails.</summary>
 internal static partial class DeferredRemovals
 {
-    /// <param name="kept">the stored services that stay</param>
     /// <param name="wanted">the specs that are being deployed</param>
     /// <returns>the names of the services whose removal is deferred</returns>
     public static HashSet<string> Choose(
-        IEnumerable<ServiceDto> removed, IEnumerable<ServiceDto> kept, IReadOnlyList<ServiceSpecDto> wanted)
+        IEnumerable<ServiceDto> removed, IEnumerable<ServiceDto> keptServices, IReadOnlyList<ServiceSpecDto> wanted)
     {
         var deferred = new HashSet<string>(StringComparer.Ordinal);
         var takenNames = wanted.SelectMany(NamesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
@@ -21,7 +20,7 @@ internal static partial class DeferredRemovals
             .Where(service => !MayBlockNewTasks(service.Spec, wanted) && !takenNames.Overlaps(NamesOf(service.Spec)))
             .SelectMany(service => NamesOf(service.Spec), (service, name) => (Name: name, service.Spec))
             .ToLookup(pair => pair.Name, pair => pair.Spec, StringComparer.OrdinalIgnoreCase);
-        var callers = new Queue<ServiceSpecDto>(kept.SelectMany(RunningSpecs));
+        var callers = new Queue<ServiceSpecDto>(keptServices.SelectMany(RunningSpecs));
         while (deferrableByHostName.Count > 0 && callers.TryDequeue(out var caller))
             foreach (var called in HostNamesIn(caller).SelectMany(host => deferrableByHostName[host]))
                 if (deferred.Add(called.Name!))
@@ -46,10 +45,11 @@ internal static partial class DeferredRemovals
         spec.TaskTemplate?.Resources?.Reservations
             is { NanoCpus: > 0 } or { MemoryBytes: > 0 } or { GenericResources.Count: > 0 }
         || (spec.EndpointSpec?.Ports ?? []).Any(port => port.PublishMode == "host")
-        || (spec.TaskTemplate?.Networks ?? []).All(network => network.Aliases is null or []) // the host's network
-        || DataOf(spec).Any(source => wanted.SelectMany(DataOf).Any(other => PathNames.Overlap(source, other)));
+        || (spec.TaskTemplate?.Networks ?? []).All(network => network.Aliases is null or []) // uses the host's network
+        || WritableSourcesOf(spec).Any(
+            source => wanted.SelectMany(WritableSourcesOf).Any(other => PathNames.Overlap(source, other)));
 
-    private static IEnumerable<string> DataOf(ServiceSpecDto spec) => spec.Mounts()
+    private static IEnumerable<string> WritableSourcesOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 }).Select(mount => mount.Source!.TrimEnd('/'));
 
     private static IEnumerable<string> NamesOf(ServiceSpecDto spec) =>

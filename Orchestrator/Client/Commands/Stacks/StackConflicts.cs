@@ -6,17 +6,16 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Finds missing external objects, and names that belong to objects outside the stack. Pure.</summary>
 internal static class StackConflicts
 {
-    /// <param name="steps">the changes that would bring the cluster's state in line with the plan</param>
     public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
     [
-        .. Networks(plan, state),
+        .. NetworkConflicts(plan, state),
         .. MissingExternals("secret", plan, plan.Secrets, state.Secrets),
         .. MissingExternals("config", plan, plan.Configs, state.Configs),
         .. NotOwned("secret", plan, plan.Secrets, steps.Secrets),
         .. NotOwned("config", plan, plan.Configs, steps.Configs),
         .. CaseMismatches("secret", plan.Secrets, state.Secrets),
         .. CaseMismatches("config", plan.Configs, state.Configs),
-        .. Services(plan, state),
+        .. ServiceConflicts(plan, state),
         .. ServiceNameConflicts(plan, steps),
     ];
 
@@ -37,12 +36,12 @@ internal static class StackConflicts
     private static IEnumerable<(string? Container, string? Target, bool IsNamed)> PersistentMounts(
         ServiceSpecDto spec) =>
         from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => (item.Name, item.ContainerSpec))
-            .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
+            .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec)) // the main container
         from mount in container.ContainerSpec?.Mounts ?? []
         let driver = mount.VolumeOptions?.DriverConfig
         where mount.Type is "bind" or "volume" && driver?.Name != PodNames.ScratchDriver // not an emptyDir
-        select (container.Name, mount.Target,
-            mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs");
+        let isNamedVolume = mount.Type == "volume" && driver?.Options?.GetValueOrDefault("type") != "nfs"
+        select (container.Name, mount.Target, isNamedVolume);
 
     public static CliException StorageChangeError(IReadOnlyList<ServiceSpecDto> services) => new(
         ExitCode.Conflict, $"{Describe(services)} would start on other data, so nothing was sent",
@@ -54,7 +53,7 @@ internal static class StackConflicts
         StackNames.OriginOf(service.Spec.Labels) ?? $"services.{service.Key}";
 
     /// <summary>A network without a create request is external. Shared networks belong to no stack.</summary>
-    private static IEnumerable<ComposeProblem> Networks(StackPlan plan, StackState state)
+    private static IEnumerable<ComposeProblem> NetworkConflicts(StackPlan plan, StackState state)
     {
         foreach (var (name, request, location) in plan.Networks.Where(network => !network.IsShared))
         {
@@ -125,7 +124,7 @@ internal static class StackConflicts
         ? "remove it, or choose another name"
         : "set external: true to use it, or choose another name";
 
-    /// <summary>A service name is an object of its own, like a Kubernetes Service.</summary>
+    /// <summary>A "service name" is a DNS name that is stored as its own object, like a Kubernetes Service.</summary>
     private static IEnumerable<ComposeProblem> ServiceNameConflicts(StackPlan plan, StackSteps steps)
     {
         foreach (var (planned, step) in plan.ServiceNames.Zip(steps.Names))
@@ -139,7 +138,7 @@ internal static class StackConflicts
         }
     }
 
-    private static IEnumerable<ComposeProblem> Services(StackPlan plan, StackState state)
+    private static IEnumerable<ComposeProblem> ServiceConflicts(StackPlan plan, StackState state)
     {
         var others = state.Services.Where(service => StackNames.Of(service) != plan.Name)
             .Select(service => service.Spec.Name).ToHashSet(StringComparer.Ordinal);

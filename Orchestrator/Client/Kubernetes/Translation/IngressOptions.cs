@@ -6,15 +6,14 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// Translates the annotations of the Ingress routes to one workload. A value that all routes share becomes a label of
 /// the service. A value that differs becomes a per-route override, or is reported if the option has no overrides.
 /// </summary>
-/// <param name="byHost">all routes of the namespace</param>
-internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> byHost)
+internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> allRoutesByHost)
 {
     public void Apply(Workload workload, IngressRoute[] routes)
     {
         // A route without a path has no prefix to strip, so it can share the other routes' setting.
-        var stripsAll = routes.All(route => route.StripsPrefix || route.Path.Length == 0)
+        var allStripPrefix = routes.All(route => route.StripsPrefix || route.Path.Length == 0)
             && routes.Any(route => route.Path.Length > 0);
-        var labels = routes.ToDictionary(route => route.Name, route => LabelsOf(route, stripsAll));
+        var labels = routes.ToDictionary(route => route.Name, route => LabelsOf(route, allStripPrefix));
         var lines = new List<string>();
         foreach (var label in labels.Values.SelectMany(map => map.Keys).Distinct().Order(StringComparer.Ordinal))
             lines.AddRange(ApplyLabel(workload, routes, label, route => labels[route.Name].GetValueOrDefault(label)));
@@ -25,7 +24,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             annotation.Error("would replace the options of the Ingress routes: move it to an Ingress");
     }
 
-    /// <returns>the label as scoped options; empty if it was set on the service or reported</returns>
+    /// <returns>the label as per-route overrides; empty if it was set on the service, or had a problem</returns>
     private static IEnumerable<string> ApplyLabel(
         Workload workload, IngressRoute[] routes, string label, Func<IngressRoute, string?> valueOf)
     {
@@ -62,7 +61,8 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
             if (restrictsAccess && inherited is not null && route.Field["pathType"].Text == "Exact")
                 route.Field.Error($"the paths below this one would lose the restriction of {parent!.Name}, because "
                     + "Exact is served as a prefix: use the type Prefix if that is intended");
-            // A null value resets the option. One with an item per line is always reset, or inherited items would stay.
+            // A null value resets the inherited option. A list with one item per line is reset even if it has a new
+            // value, because the inherited items would otherwise stay.
             var hasItemPerLine = option.Type.AllowsCommas;
             if (inherited is not null && (value is null || hasItemPerLine))
                 yield return new ScopedOption(route.Host, route.Path, option, null);
@@ -76,10 +76,10 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
         .Where(other => other.Name != route.Name && ScopedOptions.IsUnder(route.Name, other.Name))
         .MaxBy(other => other.Name.Length);
 
-    private Dictionary<string, string> LabelsOf(IngressRoute route, bool stripsAll)
+    private Dictionary<string, string> LabelsOf(IngressRoute route, bool allStripPrefix)
     {
         var labels = route.Options.Labels.ToDictionary();
-        if (stripsAll || route is { StripsPrefix: true, Path.Length: > 0 })
+        if (allStripPrefix || route is { StripsPrefix: true, Path.Length: > 0 })
             labels.TryAdd(GatewayOptions.StripPrefix.Label, "true");
         if (route.AuthUrl.Text is not { } url)
             return labels;
@@ -96,19 +96,19 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> by
     {
         if (url.Split('/', 4) is not [var scheme, "", var authority, .. var rest])
             return null;
-        var (name, target) = (authority.Split(':')[0], $"/{rest.FirstOrDefault()}");
+        var (name, authPath) = (authority.Split(':')[0], $"/{rest.FirstOrDefault()}");
         var host = name is "$host" or "$http_host" ? route.Host : name;
-        if (!byHost.Contains(host)) // not the host of an Ingress; a name without a dot is a Service in this namespace
-            return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{target}";
+        if (!allRoutesByHost.Contains(host)) // no Ingress has this host; a name without a dot is a local Service
+            return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{authPath}";
 
-        // The protected application must not be its own auth server: it may return 200 for every path, approving all.
-        var authRoute = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
+        // An application must not be its own auth server: if it returns 200 for every path, it approves every request.
+        var authRoute = allRoutesByHost[host].Where(other => ScopedOptions.IsUnder(authPath.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
         if (authRoute is null || authRoute.Name == route.Host
             || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))
             return null;
         if (authRoute.StripsPrefix)
-            target = $"/{target[authRoute.Path.Length..].TrimStart('/')}";
+            authPath = $"/{authPath[authRoute.Path.Length..].TrimStart('/')}";
         var usesTls = RouteOptions.BackendTls.Read(authRoute.Options.Labels);
         return $"{(usesTls ? "https" : "http")}://{authRoute.Backend.ServiceName}:{authRoute.Port}{target}";
     }

@@ -16,27 +16,28 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var routes = new IngressRoutes(set, services, files);
         foreach (var ingress in set.All("Ingress"))
             routes.Add(ingress);
-        var secure = BackendsWithTls([.. routes._routes.Values]);
+        var withTls = BackendsWithTls([.. routes._routes.Values]);
         var byHost = routes._routes.Values.ToLookup(route => route.Host);
         foreach (var group in routes._routes.Values.GroupBy(route => route.Backend))
         {
-            Configure(group.Key, [.. group], secure.Contains(group.Key));
+            Configure(group.Key, [.. group], withTls.Contains(group.Key));
             new IngressOptions(set.Namespace, byHost).Apply(group.Key, [.. group]);
         }
     }
 
-    /// <summary>TLS is set per service, and services that share a host must agree, so TLS propagates.</summary>
+    /// <summary>Finds the workloads that need TLS. TLS is set per workload, and workloads that share a host must agree,
+    /// so it spreads from a route with TLS to every workload that is connected through shared hosts.</summary>
     private static HashSet<Workload> BackendsWithTls(IngressRoute[] routes)
     {
         var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
-        var secure = new HashSet<Workload>();
+        var withTls = new HashSet<Workload>();
         var visitedHosts = new HashSet<string> { AnyHost }; // TLS does not propagate through the host "*"
         var pending = new Stack<IngressRoute>(routes.Where(route => route.HasTls));
         while (pending.TryPop(out var route))
-            if (secure.Add(route.Backend))
+            if (withTls.Add(route.Backend))
                 foreach (var host in byBackend[route.Backend].Select(other => other.Host).Where(visitedHosts.Add))
                     byHost[host].ToList().ForEach(pending.Push);
-        return secure;
+        return withTls;
     }
 
     private static void Configure(Workload workload, IngressRoute[] routes, bool isSecure)
@@ -106,13 +107,13 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
                 + "expressions are not supported");
         else if (Resolve(backend["service"]) is { } target)
         {
-            var secure = source.Tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
+            var withTls = source.Tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
             Register(new IngressRoute(host + prefix, target.Workload, target.Port, field, source.Options)
             {
                 AuthUrl = source.Ingress.Annotations[IngressAnnotations.AuthUrl],
                 StripsPrefix = isStripped,
-                HasTls = secure.Length > 0,
-                Certificate = [.. secure.SelectMany(item => item.Secrets)],
+                HasTls = withTls.Length > 0,
+                Certificate = [.. withTls.SelectMany(item => item.Secrets)],
             });
         }
     }
@@ -129,11 +130,10 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     /// <summary>A route may be repeated with the same settings. The definition with TLS wins.</summary>
     private void Register(IngressRoute route)
     {
-        if (_routes.GetValueOrDefault(route.Name) is not { } earlier)
-            _routes[route.Name] = route;
-        else if (!HaveSameSettings(earlier, route))
+        var earlier = _routes.GetValueOrDefault(route.Name);
+        if (earlier is not null && !HaveSameSettings(earlier, route))
             route.Field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Location}");
-        else if (route.HasTls)
+        else if (earlier is null || route.HasTls)
             _routes[route.Name] = route;
     }
 

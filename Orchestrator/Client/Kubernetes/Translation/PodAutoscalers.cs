@@ -63,12 +63,12 @@ internal static class PodAutoscalers
             autoscaler.Root.Skip("has no usable metric, so the workload only runs at least minReplicas");
             return;
         }
-        var policy = string.Join(',', (string[])
+        string[] settings =
         [
             $"min={min}", $"max={spec["maxReplicas"].Number}", .. targets,
             .. Behavior("up", spec["behavior"]["scaleUp"]), .. Behavior("down", spec["behavior"]["scaleDown"]),
-        ]);
-        workload.Options.Set(AutoscaleOptions.Policy, policy, spec);
+        ];
+        workload.Options.Set(AutoscaleOptions.Policy, string.Join(',', settings), spec);
         workload.Autoscaler = autoscaler.Name;
     }
 
@@ -87,8 +87,8 @@ internal static class PodAutoscalers
     private static string? OfResource(Field resource, Workload workload)
     {
         var name = resource["name"].Text!;
-        if (Either(resource["target"]["averageUtilization"], resource["targetAverageUtilization"]).Number
-            is { } percent)
+        var utilization = Either(resource["target"]["averageUtilization"], resource["targetAverageUtilization"]);
+        if (utilization.Number is { } percent)
         {
             if (name == "cpu" || workload.Service.TaskTemplate!.Resources?.Reservations?.MemoryBytes > 0)
                 return $"{name}={percent}%";

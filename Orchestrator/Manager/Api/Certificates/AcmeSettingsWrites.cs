@@ -45,7 +45,7 @@ internal static class AcmeSettingsWrites
         yield return old.Meta.Version == 0
             ? Change.Create(next with { Meta = ObjectMeta.New(now) })
             : Change.Update(next with { Meta = old.Meta.Touched(now) });
-        // A binding applies only when an account is registered.
+        // A new external account binding applies only at registration, so the existing account is deleted.
         if (next.DirectoryUrl == old.DirectoryUrl && next.EabKeyId != old.EabKeyId && next.EabKeyId.Length > 0
             && ServedCertificates.AccountOf(state) is { Url.Length: > 0 } account)
             yield return Change.Delete(account);

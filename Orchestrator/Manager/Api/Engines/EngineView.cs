@@ -11,10 +11,10 @@ namespace Orchestrator.Manager.Api.Engines;
 internal sealed record EngineView(
     EngineDirectory Clients, ManagerContext? Manager, ImmutableArray<NodeEngine> Engines)
 {
-    /// <summary>The longest that an unreachable node delays a list, with a margin below the promised 2 s.</summary>
+    /// <summary>The longest time that an unreachable node delays a list; a little below the promised 2 s.</summary>
     public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(1.8);
 
-    /// <summary>An engine that hangs delays only the first request by the full timeout.</summary>
+    /// <summary>The shorter timeout for an engine that is known to hang, so that it delays requests less.</summary>
     private static readonly TimeSpan RecheckTimeout = TimeSpan.FromSeconds(1);
 
     [MemberNotNullWhen(true, nameof(Manager))]
@@ -27,8 +27,7 @@ internal sealed record EngineView(
 
     public NodeEngine? Of(NodeId? node) => Engines.FirstOrDefault(engine => engine.Node?.Id == node);
 
-    /// <param name="node">host name or id</param>
-    public NodeEngine? Find(string node) => Engines.Where(engine => IsNamed(engine, node))
+    public NodeEngine? Find(string hostnameOrId) => Engines.Where(engine => IsNamed(engine, hostnameOrId))
         .OrderBy(engine => engine.Node!.IsDown).FirstOrDefault();
 
     /// <param name="nodes">host names or ids; none selects all</param>
@@ -41,8 +40,8 @@ internal sealed record EngineView(
         ],
     };
 
-    /// <summary>Calls all engines concurrently. The timeout applies only to a preceding ping, so that a busy node is
-    /// not mistaken for a lost one.</summary>
+    /// <summary>Pings and then calls all engines concurrently. The timeout applies only to the ping, so that a slow
+    /// call is not mistaken for a lost node.</summary>
     /// <exception cref="ApiException">an engine rejects the request</exception>
     public async Task<EngineResults<T>> CallAllAsync<T>(
         Func<NodeEngine, Task<T>> call, TimeSpan timeout, CancellationToken ct)
@@ -75,18 +74,18 @@ internal sealed record EngineView(
         return results;
     }
 
-    /// <summary>Finds the engines that have an object. If none does, retries slow nodes with a longer timeout, because
-    /// clients create objects that they do not find.</summary>
+    /// <summary>Finds the engines that have an object. If none has it, slow nodes are retried with a longer timeout,
+    /// because a client that does not find the object would create a duplicate.</summary>
     public async Task<EngineResults<T>> SearchAsync<T>(Func<NodeEngine, Task<T?>> find, CancellationToken ct)
         where T : class
     {
-        var (found, missing) = await CallAllAsync(find, ListTimeout, ct);
-        if (found.All(result => result.Value is null) && missing.Any(result => !result.Engine.IsUnresponsive))
-            (found, missing) = await (this with { Engines = [.. missing.Select(result => result.Engine)] })
+        var (found, unreachable) = await CallAllAsync(find, ListTimeout, ct);
+        if (found.All(result => result.Value is null) && unreachable.Any(result => !result.Engine.IsUnresponsive))
+            (found, unreachable) = await (this with { Engines = [.. unreachable.Select(result => result.Engine)] })
                 .CallAllAsync(find, ListTimeout * 2, ct);
         return new(
             [.. found.Where(result => result.Value is not null).Select(result => (result.Engine, result.Value!))],
-            missing);
+            unreachable);
     }
 
     private static bool IsNamed(NodeEngine engine, string name) =>
@@ -101,7 +100,7 @@ internal sealed record EngineResults<T>(
     {
         if (!Unreachable.IsEmpty)
             http.Response.Headers["X-Swarmnet-Unreachable-Nodes"] =
-                string.Join(',', Unreachable.Select(missing => Uri.EscapeDataString(missing.Engine.Name)));
+                string.Join(',', Unreachable.Select(unreachable => Uri.EscapeDataString(unreachable.Engine.Name)));
     }
 
     /// <param name="message">Docker's error text, which clients match</param>
@@ -109,7 +108,6 @@ internal sealed record EngineResults<T>(
         ? message
         : $"{message} ({string.Join("; ", Unreachable.Select(missing => missing.Error))})");
 
-    /// <param name="kind">in the singular</param>
     public void RequireUnique(string kind, string name)
     {
         if (Found.Length > 1)

@@ -8,12 +8,12 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
 {
     private const int ShortIdDigits = 12;
 
-    /// <summary>Uses by image name. An image kept for a rollback counts only if no registry has it (pushed).</summary>
+    /// <summary>Uses by image name. A rollback's image counts only if it was pushed to the nodes, because then no
+    /// registry has it.</summary>
     private readonly ILookup<string, UsedImage> _byName = used
         .Where(use => !use.IsForRollback || PushedReference.IsPushed(use.Image))
         .ToLookup(use => PushedReference.InEngine(use.Image));
 
-    /// <summary>Uses whose spec refers to the image by its ID, or by a prefix of it.</summary>
     private readonly UsedImage[] _byId = [.. used.Where(use => !use.IsForRollback && IsImageId(use.Image))];
 
     /// <summary>Omits untagged entries, and the digests that the containerd image store lists as tags.</summary>
@@ -23,8 +23,7 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
     public UsedImage? UseOf(JsonNode image) => UseByName(image)
         ?? Array.Find(_byId, use => IdHex(image.Text("Id")).StartsWith(IdHex(use.Image), StringComparison.Ordinal));
 
-    /// <summary>The use that removing the name would break; null if the removal is safe.</summary>
-    /// <param name="name">a tag, digest or id of the image</param>
+    /// <summary>The use that would break if this tag, digest or ID of the image were removed; null if none.</summary>
     public UsedImage? BrokenByRemoving(string name, JsonNode image)
     {
         var (names, tags) = (ImageName.NamesOf(name), TagsOf(image));
@@ -33,8 +32,9 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
             return UseOf(image); // the whole image would be removed
         // Docker removes only this tag. If it is the repository's last tag, the repository's digests are removed too.
         var isLastTag = tags.Count(tag => PrivateImages.RepositoryOf(tag) == repository) == 1;
-        return image.Texts("RepoDigests").Where(digest => isLastTag && PrivateImages.RepositoryOf(digest) == repository)
-            .Prepend(reference).SelectMany(UsesOf).FirstOrDefault();
+        var removedDigests = image.Texts("RepoDigests")
+            .Where(digest => isLastTag && PrivateImages.RepositoryOf(digest) == repository);
+        return removedDigests.Prepend(reference).SelectMany(UsesOf).FirstOrDefault();
     }
 
     private UsedImage? UseByName(JsonNode image) =>

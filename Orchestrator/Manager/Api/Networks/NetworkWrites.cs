@@ -74,7 +74,8 @@ internal static class NetworkWrites
                 ErrorCodes.InUse);
     }
 
-    /// <summary>A node reports a detached container only after its engine has responded to the client.</summary>
+    /// <summary>Whether only standalone containers use the network. One may have just been detached, because its node
+    /// reports that only after the Docker engine has responded to the client.</summary>
     private static bool MayBeDetaching(StateSnapshot state, NetworkId network) =>
         NetworkUsers.IncludingUpdates(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
 
@@ -111,16 +112,14 @@ internal static class NetworkWrites
                 ErrorCodes.InUse);
         var users = NetworkUsers.IncludingUpdates(state, network.Id);
         var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
+        var listedTasks = users.Services.IsEmpty ? users.Tasks.Except(lost) : [];
         string[] inUse =
         [
             .. users.Services.Select(service => $"service {Name(service)}"),
             .. users.Removed.Select(last => $"the removed service {last.Spec.Name}, which stops after its dependents"),
             .. users.Names.Select(name => $"service name {name.Spec.Name}"),
             .. users.Containers.Select(user => $"a container on node {NodeName(state, user.NodeId)}"),
-            .. users.Services.IsEmpty
-                ? users.Tasks.Except(lost).Select(
-                    task => $"task {state.NameOf(task)} on node {NodeName(state, task.NodeId)}")
-                : [],
+            .. listedTasks.Select(task => $"task {state.NameOf(task)} on node {NodeName(state, task.NodeId)}"),
         ];
         if (inUse.Length > 0)
             throw ApiException.Bad(
@@ -132,10 +131,10 @@ internal static class NetworkWrites
     private static bool IsUsedByOtherNamespace(StateSnapshot state, SwarmNetwork network)
     {
         var users = NetworkUsers.IncludingUpdates(state, network.Id);
-        return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
-            .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(last => last.Spec))
-            .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))
-            .Any(ns => ns != network.Namespace);
+        var specs = users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
+            .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(last => last.Spec));
+        return specs.Any(spec => spec.Namespace != network.Namespace)
+            || users.Names.Any(name => name.Namespace != network.Namespace);
     }
 
     private static string Name(Service service) => $"{service.Spec.Name} ({service.Id})";

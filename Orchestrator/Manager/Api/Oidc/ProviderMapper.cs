@@ -13,7 +13,8 @@ internal static class ProviderMapper
     private const int MaxTextLength = 1024;
     private const int MaxCaLength = 64 * 1024;
 
-    /// <summary>Claims that name a tenant of a shared issuer such as GitHub. Anyone can choose a branch name.</summary>
+    /// <summary>Claims that identify a tenant of a shared issuer such as GitHub. A branch name does not, because
+    /// any tenant can choose it.</summary>
     private static readonly string[] OwnerClaims =
     [
         "sub", "email", "repository", "repository_id", "repository_owner", "repository_owner_id", "enterprise",
@@ -56,25 +57,25 @@ internal static class ProviderMapper
         {
             ClientSecret = request.ClientSecret is { Length: > 0 } secret
                 ? Text("ClientSecret", secret)
-                : request.ClientSecret ?? provider.ClientSecret,
-            CaCertificate = request.CaCertificate is { } pem ? Certificates(pem) : provider.CaCertificate,
-            Scopes = Items("Scopes", request.Scopes, MaxItems, scope => Text("Scopes", scope)) ?? provider.Scopes,
+                : request.ClientSecret ?? provider.ClientSecret, // empty removes the secret, and null keeps it
+            CaCertificate = request.CaCertificate is { } pem ? ReadCertificates(pem) : provider.CaCertificate,
+            Scopes = ReadList("Scopes", request.Scopes, MaxItems, scope => Text("Scopes", scope)) ?? provider.Scopes,
             AddsOfflineScope = provider.AddsOfflineScope && request.Scopes is null,
             UserClaim = Text("UserClaim", request.UserClaim ?? provider.UserClaim),
             GroupsClaim = Text("GroupsClaim", request.GroupsClaim ?? provider.GroupsClaim),
-            Groups = Items("Groups", request.Groups, MaxMappings, group => new GroupMapping
+            Groups = ReadList("Groups", request.Groups, MaxMappings, group => new GroupMapping
             {
                 Group = Text("Groups", group.Group), Bindings = Roles("Groups", group.Roles, ns),
             }) ?? provider.Groups,
-            Rules = Items("Rules", request.Rules, MaxMappings, rule => Rule(rule, ns)) ?? provider.Rules,
+            Rules = ReadList("Rules", request.Rules, MaxMappings, rule => ReadRule(rule, ns)) ?? provider.Rules,
         };
-        var mapsCiGroups = !provider.SignIn && !provider.Groups.IsEmpty; // SignIn: for logins, not for CI tokens
+        var mapsCiGroups = !provider.SignIn && !provider.Groups.IsEmpty; // without SignIn, it accepts CI tokens
         if (mapsCiGroups && provider.GroupsClaim != "groups" && !OwnerClaims.Contains(provider.GroupsClaim))
             throw ApiException.Bad("GroupsClaim: any user of a shared issuer may be able to choose the value of "
                 + $"{provider.GroupsClaim}: use a rule that also names an owner");
-        return provider.SignIn || (provider.ClientSecret.Length == 0 && provider.Scopes.IsEmpty)
-            ? provider
-            : throw ApiException.Bad("ClientSecret and Scopes apply only to logins, which need ClientID");
+        if (!provider.SignIn && (provider.ClientSecret.Length > 0 || !provider.Scopes.IsEmpty))
+            throw ApiException.Bad("ClientSecret and Scopes apply only to logins, which need ClientID");
+        return provider;
 
         static bool Differs(string? given, string? stored) => given is not null && given != stored;
     }
@@ -102,7 +103,7 @@ internal static class ProviderMapper
 
     private static string[] Texts(ImmutableArray<RoleBinding> roles) => [.. roles.Select(role => role.ToString())];
 
-    private static ClaimRule Rule(ClaimRuleDto rule, string ns)
+    private static ClaimRule ReadRule(ClaimRuleDto rule, string ns)
     {
         if (rule.Claims.Count > MaxItems)
             throw ApiException.Bad($"Rules: a rule has at most {MaxItems} claims");
@@ -131,7 +132,7 @@ internal static class ProviderMapper
     private static ImmutableArray<RoleBinding> Roles(string field, IReadOnlyList<string> roles, string ns) =>
         roles.Count > 0 ? RoleBindings.Parse(roles, ns) : throw ApiException.Bad($"{field}: a role is missing");
 
-    private static ImmutableArray<TResult>? Items<T, TResult>(
+    private static ImmutableArray<TResult>? ReadList<T, TResult>(
         string field, IReadOnlyList<T>? items, int limit, Func<T, TResult> read)
     {
         if (items is null)
@@ -148,7 +149,7 @@ internal static class ProviderMapper
                 $"{field}: expected 1 to {MaxTextLength} characters, without control characters or surrounding spaces");
 
     /// <summary>Keeps only the certificates, in case the file also holds a key.</summary>
-    private static string Certificates(string pem)
+    private static string ReadCertificates(string pem)
     {
         var certificates = new X509Certificate2Collection();
         try

@@ -13,8 +13,8 @@ internal static class PluginMapper
     {
         PluginManifest[] manifests = [.. nodes.Select(node => node.Of(record.Name).Manifest).OfType<PluginManifest>()];
         var manifest = manifests.FirstOrDefault();
-        var points = record.Enabled || manifest is null ? record.Points : manifest.Points;
-        var ifEnabled = record with { Enabled = true, Points = points };
+        var extensionPoints = record.Enabled || manifest is null ? record.Points : manifest.Points;
+        var ifEnabled = record with { Enabled = true, Points = extensionPoints };
         var declared = manifest?.Settings ?? [];
         var undeclared = record.Settings.Keys.Except(declared.Select(setting => setting.Name))
             .Select(name => new PluginSetting { Name = name, Description = "Not declared by the manifest" });
@@ -24,7 +24,7 @@ internal static class PluginMapper
             Version = manifest?.Version ?? "",
             Author = manifest?.Author ?? "",
             Description = manifest?.Description ?? "",
-            ExtensionPoints = PluginTerms.Of(points),
+            ExtensionPoints = PluginTerms.Of(extensionPoints),
             Enabled = record.Enabled,
             Timeout = record.Timeout.Ticks * TimeSpan.NanosecondsPerTick,
             OnFailure = record.FailsOpen ? Allow : Refuse,
@@ -45,7 +45,7 @@ internal static class PluginMapper
         };
     }
 
-    /// <summary>A node that has not applied the latest record counts as starting, whatever it reports.</summary>
+    /// <summary>A node that has not applied the latest settings counts as starting, whatever it reports.</summary>
     public static PluginReport StatusOf(PluginRecord record, NodePlugins node)
     {
         var report = node.Of(record.Name);

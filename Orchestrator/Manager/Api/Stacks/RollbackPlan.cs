@@ -14,7 +14,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 {
     private readonly RollbackTarget _target = new(state, revision);
-    private readonly StackObjects _objects = new(state, revision.Stack);
+    private readonly StackObjects _currentObjects = new(state, revision.Stack);
     private readonly List<StackChangeDto> _changes = [];
     private readonly List<string> _warnings = [];
     private readonly HashSet<FileId> _restoredFiles = [];
@@ -62,13 +62,11 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 
     private void AddRemovals()
     {
-        var specs = _objects.Services.Select(item => item.Spec).Where(spec => !RollbackTarget.IsHook(spec));
+        var specs = _currentObjects.Services.Select(item => item.Spec).Where(spec => !RollbackTarget.IsHook(spec));
         Remove(StackChangeDto.Service, specs.Select(spec => spec.Name), revision.Services.Select(old => old.Spec.Name));
-        var names = _objects.ServiceNames.Select(item => item.Spec.Name);
+        var names = _currentObjects.ServiceNames.Select(item => item.Spec.Name);
         Remove(StackChangeDto.ServiceName, names, revision.ServiceNames.Select(old => old.Name));
     }
-
-    private static string SourceOf(Mount mount) => Path.TrimEndingDirectorySeparator(mount.Source);
 
     private static List<RecordedService> InStartOrder(IEnumerable<RecordedService> services)
     {
@@ -132,7 +130,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             _restoredFiles.Add(file.Id);
             AddCreateOrUpdate(kind, file.Name, current);
         }
-        else if (_objects.Owns(current) && !current.Labels.SequenceEqual(file.Labels)) // only the labels differ
+        else if (_currentObjects.Owns(current) && !current.Labels.SequenceEqual(file.Labels)) // only the labels differ
             AddCreateOrUpdate(kind, file.Name, current);
     }
 
@@ -145,7 +143,7 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
             return;
         AddCreateOrUpdate(StackChangeDto.Service, spec.Name, current);
         foreach (var source in Pruning.WritableSourcesOf(current?.Spec)
-            .Except(spec.Template.AllMounts().Select(SourceOf)))
+            .Except(spec.Template.AllMounts().Select(mount => Path.TrimEndingDirectorySeparator(mount.Source))))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
     }
@@ -174,10 +172,10 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         }
     }
 
-    /// <summary>Removes the policies added after the revision, except those that the stack only adopted.</summary>
+    /// <summary>Removes the policies added after the revision, unless they existed before the stack had them.</summary>
     private void RemoveLaterBackupPolicies()
     {
-        var added = _objects.BackupPolicies
+        var added = _currentObjects.BackupPolicies
             .ExceptBy(revision.BackupPolicies.Select(policy => policy.Volume), policy => policy.Volume).ToList();
         _warnings.AddRange(added.Select(policy => policy.IsAdopted
             ? $"the backup policy of volume {policy.Volume} is kept: it existed before the stack declared it"

@@ -15,20 +15,22 @@ internal static class TaskList
             "id", "name", "label", "service", "node", "desired-state", "_up-to-date", "_awaits-deletion", "runtime");
         var services = filters["service"].Select(text => Service(state, text)).ToHashSet();
         var nodes = filters["node"].Select(text => Lookups.Node(state, text).Id).ToHashSet();
-        var states = filters["desired-state"].Select(DesiredState).ToHashSet();
-        // A task awaits deletion if it is an old pod that the update strategy OnDelete keeps.
-        var (upToDate, awaitsDeletion) = (Flag(filters, "_up-to-date"), Flag(filters, "_awaits-deletion"));
+        var states = filters["desired-state"].Select(ParseState).ToHashSet();
+        var (upToDate, awaitsDeletion) = (ParseFlag(filters, "_up-to-date"), ParseFlag(filters, "_awaits-deletion"));
         var checks = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>
             (services.Count == 0 || services.Contains(task.ServiceId))
             && (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
             && (states.Count == 0 || states.Contains(Restarts.DesiredOf(state, task)))
             && (upToDate is null || IsUpToDate(state, task, checks) == upToDate)
-            && (awaitsDeletion is null
-                || (IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task)) == awaitsDeletion)
+            && (awaitsDeletion is null || AwaitsDeletion(task) == awaitsDeletion)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
             && SpecMatches(state, task, filters));
+
+        // True for a pod of an older template, which the update strategy OnDelete keeps until a user deletes it.
+        bool AwaitsDeletion(ServiceTask task) =>
+            IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task);
     }
 
     /// <summary>For a removed service, matches the name and labels of the task's revision.</summary>
@@ -66,7 +68,7 @@ internal static class TaskList
             || (task.Desired <= TaskState.Complete && check.Includes(task));
     }
 
-    private static TaskState DesiredState(string text)
+    private static TaskState ParseState(string text)
     {
         foreach (var state in Enum.GetValues<TaskState>())
             if (state.Name() == text)
@@ -74,7 +76,7 @@ internal static class TaskList
         throw ApiException.Bad($"Invalid filter 'desired-state={text}'");
     }
 
-    private static bool? Flag(ListFilters filters, string name) => filters[name] switch
+    private static bool? ParseFlag(ListFilters filters, string name) => filters[name] switch
     {
         [] => null,
         ["1" or "true", ..] => true,

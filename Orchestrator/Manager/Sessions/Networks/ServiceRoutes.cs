@@ -13,8 +13,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// A service and its tasks as sent to the nodes, like a Kubernetes Service with its EndpointSlice. Each <c>Routed</c>
-/// record is one row of the nodes' routing table. A task "serves" if it may receive new connections. Pure.
+/// The routing data that the nodes receive for one service and its tasks, like a Kubernetes Service with its
+/// EndpointSlice. A task "serves" if it is ready to receive new connections. Pure.
 /// </summary>
 internal sealed record ServiceRoutes
 {
@@ -37,33 +37,33 @@ internal sealed record ServiceRoutes
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
     private bool IsClusterWide { get; init; }
 
-    /// <param name="before">the routes of an earlier state; unchanged rows keep their objects</param>
+    /// <param name="before">the routes of an earlier state, whose unchanged records are reused</param>
     /// <returns>null if there is nothing to send</returns>
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id); // null once the service is removed
-        var served = stored is null ? null : ServedSpecs.Of(state, stored); // keeps gateway rules that old tasks need
-        var routed = stored ?? RemovalOrder.StillServing(state, id); // dependents can still reach a removed service
-        var row = routed is null ? null : ServiceRow(state, routed, served ?? routed);
-        if (row is null && state.TasksOf(id).IsEmpty)
+        var enforced = stored is null ? null : ServedSpecs.Of(state, stored); // with the gateway rules of old tasks
+        var reachable = stored ?? RemovalOrder.StillServing(state, id); // a removed service may still have dependents
+        var routed = reachable is null ? null : ToRoutedService(state, reachable, enforced ?? reachable);
+        if (routed is null && state.TasksOf(id).IsEmpty)
             return null;
-        var hasDomain = row?.Http is { Routes.IsEmpty: false };
-        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, served, row);
-        var noneServes = !state.TasksOf(id).Values.Any(task => ServesOnLiveNode(state, task));
-        if (row is not null && served is not null && noneServes)
-            row = WithoutServingTask(state, served, row);
-        var (tasks, networks, tasksNeedAllNodes) = TaskRows(state, id, stored, served, noneServes);
-        networks.UnionWith(row?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
-        if (row is null && tasks.Count == 0)
+        var hasDomain = routed?.Http is { Routes.IsEmpty: false };
+        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, enforced, routed);
+        var noneIsReady = !state.TasksOf(id).Values.Any(task => ServesOnLiveNode(state, task));
+        if (routed is not null && enforced is not null && noneIsReady)
+            routed = WithoutServingTask(state, enforced, routed);
+        var (tasks, networks, tasksNeedAllNodes) = RoutedTasksOf(state, id, stored, enforced, noneIsReady);
+        networks.UnionWith(routed?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
+        if (routed is null && tasks.Count == 0)
             return null;
         var next = new ServiceRoutes
         {
-            Service = before?.Service is { } known && row is not null && Canonical.Same(known, row) ? known : row,
+            Service = before?.Service is { } old && routed is not null && Canonical.Same(old, routed) ? old : routed,
             Tasks = ReuseUnchanged(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsClusterWide = isClusterWide || tasksNeedAllNodes,
-            Certificates = hasDomain ? ServedCertificates.Of(state, served!) : [],
-            Inputs = served is null ? [] : GatewayRoutes.InputsOf(served, row?.Http),
+            Certificates = hasDomain ? ServedCertificates.Of(state, enforced!) : [],
+            Inputs = enforced is null ? [] : GatewayRoutes.InputsOf(enforced, routed?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
@@ -71,10 +71,10 @@ internal sealed record ServiceRoutes
     private static bool ServesOnLiveNode(StateSnapshot state, ServiceTask task) =>
         Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node));
 
-    private static (List<RoutedTask> Rows, SortedSet<string> Networks, bool NeedAllNodes) TaskRows(
-        StateSnapshot state, ServiceId id, Service? stored, Service? service, bool noneServes)
+    private static (List<RoutedTask> Tasks, SortedSet<string> Networks, bool NeedAllNodes) RoutedTasksOf(
+        StateSnapshot state, ServiceId id, Service? stored, Service? service, bool noneIsReady)
     {
-        var (rows, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
+        var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var needAllNodes = false;
         // During an update, a fallback is an old task that keeps running. A new task within minReadySeconds gets
         // requests only through the proxies, which can retry them on a fallback.
@@ -82,33 +82,33 @@ internal sealed record ServiceRoutes
         var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
-            if (TaskRow(state, task, service, noneServes) is not { } row)
+            if (ToRoutedTask(state, task, service, noneIsReady) is not { } routed)
                 continue;
             if (fallbacks.Contains(task.Id))
-                row = row with { IsFallback = true };
-            else if (row.Serves && !noneServes && awaitingMinReady.Contains(task.Id))
-                row = row with { Serves = false, AwaitsMinReady = true };
-            rows.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
-            networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
+                routed = routed with { IsFallback = true };
+            else if (routed.Serves && !noneIsReady && awaitingMinReady.Contains(task.Id))
+                routed = routed with { Serves = false, AwaitsMinReady = true };
+            tasks.Add(task.IsIsolated ? Isolated(routed) : SlotPorts.Restrict(routed, service));
+            networks.UnionWith(routed.Addresses.Select(address => address.Network.Value));
             needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
         }
-        return (rows, networks, needAllNodes);
+        return (tasks, networks, needAllNodes);
     }
 
-    /// <summary>As <see cref="Of"/>, while a domain moves between two services.</summary>
+    /// <summary>Like <see cref="Of"/>, but avoids downtime while a domain moves from one service to another.</summary>
     public static ServiceRoutes DuringHandover(
         DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
         if (!handover.HasNewOwner)
             next = next.WithDomainsOf(before, state);
-        else if (next.Service is { Http: { } http } row) // the proxies queue requests while the new owner starts
+        else if (next.Service is { Http: { } http } routed) // proxies queue requests while the new owner starts
         {
             var queueing = ActivationOptions.HoldPolicyOf(state.Service(id)!.Spec, isInterrupted: true);
-            next = next with { Service = row with { Http = http with { Hold = queueing } } };
+            next = next with { Service = routed with { Http = http with { Hold = queueing } } };
         }
-        if (before.Service is { } known && next.Service is { } sent && Canonical.Same(known, sent))
-            next = next with { Service = known };
+        if (before.Service is { } old && next.Service is { } updated && Canonical.Same(old, updated))
+            next = next with { Service = old };
         return next.IsSameAs(before) ? before : next;
     }
 
@@ -118,9 +118,9 @@ internal sealed record ServiceRoutes
     /// <summary>Whether every node needs the routes, because of a current or former published port, a former domain, or
     /// the service's role as a forward-auth server.</summary>
     private static bool HasClusterWideTraffic(
-        StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
-        served is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
-        || WorkloadPorts.MayHaveConnections(state, served) || row?.Http is { IsAuthServer: true };
+        StateSnapshot state, Service? stored, Service? enforced, RoutedService? routed) =>
+        enforced is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
+        || WorkloadPorts.MayHaveConnections(state, enforced) || routed?.Http is { IsAuthServer: true };
 
     private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
         taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
@@ -129,9 +129,9 @@ internal sealed record ServiceRoutes
     /// <summary>Keeps the previous domains, with their access rules, certificates and target ports.</summary>
     private ServiceRoutes WithDomainsOf(ServiceRoutes before, StateSnapshot state)
     {
-        // Another service may already have the addresses and ports of a removed one.
-        var row = Service ?? (before.Service is { } removed ? removed with { Endpoints = [], Ports = [] } : null);
-        if (row is null)
+        // A removed service keeps no addresses or ports, because another service may already have them.
+        var routed = Service ?? (before.Service is { } removed ? removed with { Endpoints = [], Ports = [] } : null);
+        if (routed is null)
             return this;
         var current = Service?.Http ?? new HttpService();
         var http = before.Service?.Http is { Routes.IsEmpty: false } earlier
@@ -142,7 +142,7 @@ internal sealed record ServiceRoutes
             : current with { Routes = [] };
         return this with
         {
-            Service = row with { Http = http },
+            Service = routed with { Http = http },
             Tasks =
                 http.Routes.IsEmpty ? Tasks : ReuseUnchanged(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
             IsClusterWide = true,
@@ -155,7 +155,7 @@ internal sealed record ServiceRoutes
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
             // The tasks of a removed service serve its domains until the handover ends.
-            var isRetained = state.Service(row.Id) is null && known.Serves && state.Task(task.Id)!.Status.IsServing;
+            var isRetained = state.Service(routed.Id) is null && known.Serves && state.Task(task.Id)!.Status.IsServing;
             return task with
             {
                 HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, Serves = task.Serves || isRetained,
@@ -163,30 +163,30 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>For a service without a ready task. During a planned replacement, new connections wait for the new
-    /// task. Otherwise DNS returns the task that is starting.</summary>
-    private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
+    /// <summary>Adjusts a service that has no ready task. During a planned replacement, new connections are queued for
+    /// the new task. Otherwise DNS returns the task that is starting.</summary>
+    private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService routed)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
-        // The peers of a database cluster's member may have to reach it before it is healthy.
-        var holdsConnections = PlannedOutages.HoldsConnections(state, service)
+        // A database cluster's member gets no queueing: its peers may have to reach it before it can become healthy.
+        var queuesConnections = PlannedOutages.HoldsConnections(state, service)
             && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty);
-        return holdsConnections ? row with { HoldsConnections = true } : row with { Starting = starting };
+        return queuesConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
     }
 
-    /// <summary>A former domain still needs the task routes: without them, nodes reset in-flight requests.</summary>
+    /// <summary>After a domain's removal, nodes still need the task routes, or they reset in-flight requests.</summary>
     private static bool HadDomain(StateSnapshot state, Service? service) =>
         service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
-    /// <param name="noneServes">no task on a live node serves, so tasks on down nodes may get the traffic</param>
-    private static RoutedTask? TaskRow(StateSnapshot state, ServiceTask task, Service? service, bool noneServes)
+    /// <param name="noneIsReady">no task on a live node serves, so tasks on down nodes may get the traffic</param>
+    private static RoutedTask? ToRoutedTask(StateSnapshot state, ServiceTask task, Service? service, bool noneIsReady)
     {
         if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
             return null;
         if (task.NodeId is not { } id || state.Node(id) is not { } node)
             return null;
-        if (!RouteChanges.IsReachable(node) && !StaysRoutedOnDownNode(state, task, node, noneServes))
+        if (!RouteChanges.IsReachable(node) && !StaysRoutedOnDownNode(state, task, node, noneIsReady))
             return null;
         var spec = state.SpecOf(task);
         return new RoutedTask
@@ -206,9 +206,9 @@ internal sealed record ServiceRoutes
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            Serves = noneServes ? IsLastResort(state, task, service) : ServesOnLiveNode(state, task),
+            Serves = noneIsReady ? IsLastResort(state, task, service) : ServesOnLiveNode(state, task),
             IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
-            IsTakingOver = noneServes && IsTakingOver(task),
+            IsTakingOver = noneIsReady && IsTakingOver(task),
             Ports = service is null || service.TemplateRevision == task.Revision
                 ? []
                 : TargetOverrides(WorkloadPorts.Of(state, task, service), service.IngressPorts),
@@ -216,24 +216,23 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>A down node may still forward packets, so its irreplaceable tasks keep their routes.</summary>
-    private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneServes) =>
+    private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneIsReady) =>
         RouteChanges.MayCarryTraffic(node)
-        && ((noneServes && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
+        && ((noneIsReady && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
 
-    /// <summary>Whether the task gets the traffic when no task serves on a live node.</summary>
     private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? service) =>
         Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service);
 
-    /// <summary>A task that is waiting for a long request before it stops continues to accept other requests, which
-    /// would otherwise have to wait too.</summary>
+    /// <summary>During a planned interruption, a task that delays its stop for a long request keeps accepting other
+    /// requests. They would otherwise be queued until the long request ends.</summary>
     private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
         && PlannedOutages.Interrupts(state, service);
 
     /// <summary>A task that restores a database dump keeps its outgoing routes, but clients cannot find it.</summary>
-    private static RoutedTask Isolated(RoutedTask row) => row with
+    private static RoutedTask Isolated(RoutedTask routed) => routed with
     {
-        Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
+        Name = $"isolated-{routed.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
     };
 
     /// <summary>The task has local data or writes to shared storage, so no other task can substitute for it.</summary>
@@ -241,9 +240,9 @@ internal sealed record ServiceRoutes
         LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
 
     /// <summary>
-    /// Published ports and proxies use the first address, which must be on the interface that replies leave by:
-    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. The node prefers a network
-    /// that is not internal, and then one on which the task has an IPv6 address.
+    /// Sorts the address on the task's default route first. Published ports and proxies use the first address, and
+    /// replies must leave by the same interface: otherwise <c>rp_filter</c> drops the request, and a UDP reply has the
+    /// wrong source. For the default route, a node prefers a network that is not internal, then one with IPv6.
     /// </summary>
     private static ImmutableArray<NetworkAddress> DefaultRouteFirst(StateSnapshot state, ServiceTask task)
     {
@@ -259,18 +258,16 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>When a published port gets a new target, older tasks still receive it on their old target.</summary>
-    /// <param name="original">the ports that the task was created with</param>
-    /// <param name="now">the ports that the service publishes now</param>
     private static ImmutableArray<PortConfig> TargetOverrides(
-        ImmutableArray<PortConfig> original, ImmutableArray<PortConfig> now)
+        ImmutableArray<PortConfig> taskPorts, ImmutableArray<PortConfig> servicePorts)
     {
-        return [.. now.Select(port => port with { Target = TargetOf(port) }).Except(now)];
+        return [.. servicePorts.Select(port => port with { Target = TargetOf(port) }).Except(servicePorts)];
 
         uint TargetOf(PortConfig port)
         {
-            var known = original.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
-            return (known.FirstOrDefault(old => old.Published == port.Published)
-                ?? known.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
+            var candidates = taskPorts.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
+            var samePublishedPort = candidates.FirstOrDefault(old => old.Published == port.Published);
+            return (samePublishedPort ?? candidates.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
         }
     }
 
@@ -290,8 +287,7 @@ internal sealed record ServiceRoutes
         MayStart: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
     };
 
-    /// <param name="served">the service with the domains and access rules that apply now</param>
-    private static RoutedService? ServiceRow(StateSnapshot state, Service service, Service served)
+    private static RoutedService? ToRoutedService(StateSnapshot state, Service service, Service enforced)
     {
         var networks = state.NetworksOf(service.Spec);
         if (networks.IsEmpty)
@@ -307,7 +303,7 @@ internal sealed record ServiceRoutes
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
             IsSingle = SingleReplicas.IsSingle(state, service),
-            Http = HttpServices.Of(state, served),
+            Http = HttpServices.Of(state, enforced),
             Policy = NetworkPolicies.Of(state, service),
             Primary = service.PrimaryAddresses.IsEmpty ? null : Primaries.Of(state, service.Id)?.Id,
         };

@@ -41,13 +41,14 @@ internal static class ClusterResolver
     {
         var (name, chain) = (query.Name, ImmutableArray<DnsRecord>.Empty);
         var found = NameLookup.Find(origin, name);
-        for (; found is { Alias.Length: > 0 }; found = NameLookup.Find(origin, name))
+        while (found is { Alias.Length: > 0 })
         {
-            if (chain.Length == MaxCnames || DnsReply.Of(found.Alias, TaskTtl, DnsReply.TypeCname) is not { } next)
+            if (chain.Length == MaxCnames || DnsReply.Of(found.Alias, TaskTtl, DnsReply.TypeCname) is not { } cname)
                 return Fail(query, DnsReply.ServFail);
-            (name, chain) = (found.Alias, chain.Add(next with { Owner = chain.LastOrDefault()?.Data }));
+            (name, chain) = (found.Alias, chain.Add(cname with { Owner = chain.LastOrDefault()?.Data }));
             if (query.Type is not (DnsReply.TypeA or DnsReply.TypeAaaa))
                 return new DnsDecision(DnsReply.Answer(query, chain, maxBytes), null);
+            found = NameLookup.Find(origin, name);
         }
 
         var isInZone = NameLookup.IsInZone(origin, name);
@@ -69,7 +70,7 @@ internal static class ClusterResolver
         return new DnsDecision(null, alias.TargetQuery()) { Alias = alias };
     }
 
-    /// <summary>A client on an internal network may forward only through its own network namespace.</summary>
+    /// <summary>An internal network's query is forwarded only through the client's own network namespace.</summary>
     private static DnsDecision Forward(DnsOrigin origin, DnsQuery query) =>
         origin is { IsInternal: true, Namespace: null } ? Fail(query, DnsReply.Refused) : new(null, query);
 
@@ -87,11 +88,11 @@ internal static class ClusterResolver
         if (type is not (DnsReply.TypeA or DnsReply.TypeAaaa or MxType or AnyType))
             return null;
 
-        // Only a service name (like a Kubernetes Service) has Endpoints. It can be removed or shadowed: short TTL.
+        // Only a Kubernetes-style Service has Endpoints. It can be removed or shadowed, so it gets the short TTL.
         var ttl = found.Addresses.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
-        var texts = (type is DnsReply.TypeA or AnyType ? found.Addresses.V4 : [])
+        var addresses = (type is DnsReply.TypeA or AnyType ? found.Addresses.V4 : [])
             .Concat(type is DnsReply.TypeAaaa or AnyType ? found.Addresses.V6 : []);
-        return Shuffled([.. texts], random).Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
+        return Shuffled([.. addresses], random).Select(text => DnsReply.Of(IPAddress.Parse(text), ttl));
     }
 
     /// <summary>The address in <c>5.1.0.10.in-addr.arpa</c>, or in the 32 digits before <c>ip6.arpa</c>.</summary>
@@ -109,13 +110,13 @@ internal static class ClusterResolver
     }
 
     /// <summary>A lazy Fisher-Yates shuffle, so that each task comes first equally often.</summary>
-    private static IEnumerable<string> Shuffled(string[] texts, Randomness random)
+    private static IEnumerable<string> Shuffled(string[] addresses, Randomness random)
     {
-        for (var i = 0; i < texts.Length; i++)
+        for (var i = 0; i < addresses.Length; i++)
         {
-            var other = i + (int)(random.Next() * (texts.Length - i));
-            (texts[i], texts[other]) = (texts[other], texts[i]);
-            yield return texts[i];
+            var other = i + (int)(random.Next() * (addresses.Length - i));
+            (addresses[i], addresses[other]) = (addresses[other], addresses[i]);
+            yield return addresses[i];
         }
     }
 }

@@ -33,7 +33,7 @@ internal static class DnsTables
         DnsTable table, NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, SharedNetworkNames shared,
         IEnumerable<TaskNetworks> joining)
     {
-        // Upstream servers resolve external names. Prefer the node's own settings: version 0.2 managers send none.
+        // Prefer the node's own upstream DNS settings for a task, because managers of version 0.2 send none.
         var upstreams = joining.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsStandalone));
@@ -42,9 +42,9 @@ internal static class DnsTables
         {
             var addresses = task.Addresses.ToArray();
             AddClient(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
-            SetOverrides(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
+            SetCaller(table, addresses, new(Stack: "", Self: null, ownServices.Of(task.Service, addresses)));
         }
-        // The managers' tasks overwrite those entries: a stopped task may still be in `joining` with a reused address.
+        // The managers' tasks are added last and win, because `joining` may list a stopped task whose IP was reused.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
@@ -53,7 +53,7 @@ internal static class DnsTables
                 upstreams.GetValueOrDefault(task.Id)
                     ?? UpstreamsOf(task.Nameservers, task.HasEngineNetwork, task.IsStandalone));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
-            SetOverrides(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, OwnNameOf(task, local), own));
+            SetCaller(table, task.Addresses, new(view.Names.IsEmpty ? "" : stack, OwnNameOf(task, local), own));
         }
 
         void AddClient(
@@ -65,7 +65,7 @@ internal static class DnsTables
                 .Select(network => shared.ViewKeyOf(network, isStandalone ? network.Namespace : ns)).ToArray();
             foreach (var ip in IpsOf(localAddresses))
             {
-                table.Askers[ip] = searchOrder;
+                table.Askers[ip] = searchOrder; // the networks on which this client's queries are resolved
                 if (client is null)
                     table.Clients.Remove(ip);
                 else
@@ -74,8 +74,8 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>Stores the task's own stack, name and service, which change how some names resolve for it.</summary>
-    private static void SetOverrides(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
+    /// <summary>Stores a task's own stack, name and service, because some names resolve differently for it.</summary>
+    private static void SetCaller(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
     {
         foreach (var ip in IpsOf(addresses))
             if (caller is { Stack: "", Self: null, Service: null })
@@ -208,7 +208,7 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>Merges the addresses of a shared name or alias. The result is not a stable virtual IP.</summary>
+    /// <summary>Adds addresses to a name. A name that several owners share is no longer a stable virtual IP.</summary>
     private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses) =>
         names[name] = names.TryGetValue(name, out var others)
             ? new NamedAddresses(
@@ -216,11 +216,14 @@ internal static class DnsTables
                 IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
             : addresses;
 
-    /// <summary>The host name is the last alias. Null if that is the task ID or a 12-digit container ID.</summary>
-    private static string? HostnameOf(RoutedTask task) => task.Aliases is [.., var name] && name != task.Id.Value
-        && (task.Aliases.Length > 1 || name.Length != 12 || !name.All(char.IsAsciiHexDigitLower))
-            ? name.ToLowerInvariant()
-            : null;
+    /// <summary>The host name is the last alias. Null if that is only the task ID or the short container ID.</summary>
+    private static string? HostnameOf(RoutedTask task)
+    {
+        if (task.Aliases is not [.., var name] || name == task.Id.Value)
+            return null;
+        var isContainerId = task.Aliases.Length == 1 && name.Length == 12 && name.All(char.IsAsciiHexDigitLower);
+        return isContainerId ? null : name.ToLowerInvariant();
+    }
 
     /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
     internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsDesired ? 1 : 2;

@@ -4,15 +4,14 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="IsStuck">its node is down or unreachable, so waiting does not help</param>
 internal sealed record Leftover(string Text, bool IsStuck);
 
-/// <summary>Finds the tasks of a stopped service that may still run during an import, in Swarm or swarmnet.</summary>
+/// <summary>An import stops a service in Swarm or swarmnet. This finds its tasks that may still be running.</summary>
 /// <param name="nodes">the nodes of the orchestrator that owns the tasks</param>
-/// <param name="hostOf">the swarmnet host name for a node id</param>
 /// <param name="isAssumedDown">whether the user has declared a node powered off, with <c>--assume-down</c></param>
 internal sealed class Leftovers(
-    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf,
+    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> swarmnetHostOfNode,
     Func<string, bool> isAssumedDown)
 {
-    /// <param name="dataHosts">swarmnet host names whose engines must confirm that no container is left</param>
+    /// <param name="dataHosts">the hosts with the service's data, whose engines must confirm that no task runs</param>
     public IEnumerable<Leftover> Of(
         IEnumerable<TaskDto> tasks, Func<HostContainer, bool> matches, IEnumerable<string> dataHosts) =>
         engines.Containers.Where(matches).Select(OfContainer)
@@ -36,7 +35,7 @@ internal sealed class Leftovers(
                 : new Leftover($"task {task.Id} may still be scheduled", IsStuck: false);
         if (!IsDown(node))
             return new Leftover($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
-        var isAccountedFor = isAssumedDown(node) || isAssumedDown(NameOf(node)) || IsCoveredByEngine(task, node);
+        var isAccountedFor = isAssumedDown(node) || isAssumedDown(NameOf(node)) || IsVisibleToEngine(task, node);
         return isAccountedFor ? null : Unconfirmed(NameOf(node));
     }
 
@@ -48,8 +47,8 @@ internal sealed class Leftovers(
 
     /// <summary>If the task has started and its engine is reachable, the engine's container list shows whether it
     /// still runs. A task that has not started yet may create a container later.</summary>
-    private bool IsCoveredByEngine(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
-        && hostOf(node) is { } host && engines.Reachable.Contains(host);
+    private bool IsVisibleToEngine(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
+        && swarmnetHostOfNode(node) is { } host && engines.Reachable.Contains(host);
 
     private bool IsDown(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
 

@@ -12,7 +12,7 @@ internal sealed record OldSwarm
 
     public uint DataPort { get; init; }
 
-    /// <summary>The default of all services.</summary>
+    /// <summary>The default log driver of all services.</summary>
     public DriverDto? LogDriver { get; init; }
 
     /// <summary>The tasks that Swarm keeps for each slot, including the current one; negative for all.</summary>
@@ -57,18 +57,18 @@ internal sealed record OldSwarm
 
     private bool HasRunToCompletion(OldService service) =>
         service is { Record: null, Replicas: not 0, Spec.TaskTemplate.RestartPolicy.Condition: not (null or "any") }
-        && NewestPerSlot(service, _ => true).ToList() is [_, ..] last
-        && last.TrueForAll(task => task.Status.State == "complete");
+        && NewestPerSlot(service, _ => true).ToList() is { Count: > 0 } newest
+        && newest.TrueForAll(task => task.Status.State == "complete");
 
     public IEnumerable<TaskDto> NewestPerSlot(OldService service, Func<TaskDto, bool> matches) => TasksOf(service)
         .Where(matches).OrderBy(task => task.Slot).ThenByDescending(task => task.CreatedAt)
         .DistinctBy(task => (task.Slot, task.Slot == 0 ? task.NodeId : null));
 }
 
-/// <summary>A Swarm service. It has a <see cref="Record"/> once its cutover (move to swarmnet) has begun.</summary>
+/// <summary>A Docker Swarm service. <see cref="Record"/> is null until its cutover to swarmnet has begun.</summary>
 internal sealed class OldService
 {
-    /// <param name="json">as the engine reports it, because the contracts omit fields that swarmnet lacks</param>
+    /// <param name="json">the engine's raw response, because the DTO omits the fields that swarmnet lacks</param>
     public OldService(ServiceDto current, JsonObject json)
     {
         Current = current;
@@ -91,7 +91,7 @@ internal sealed class OldService
 
     public string Name => Spec.Name ?? Id;
 
-    /// <summary>The unit of a cutover: the name of the service's stack, or its own name outside a stack.</summary>
+    /// <summary>A stack's services are cut over together. This is the stack's name, or else the service's.</summary>
     public string CutoverUnit => StackNames.Of(Spec.Labels) ?? Name;
 
     public bool IsGlobal => Spec.Mode?.Global is not null;

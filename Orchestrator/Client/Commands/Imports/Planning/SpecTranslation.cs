@@ -7,7 +7,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>Turns a service spec of Docker Swarm (Old) into swarmnet's (New), and reports each difference.</summary>
+/// <summary>Translates a Docker Swarm service spec for swarmnet, and reports each difference. <c>state.Old</c> is the
+/// Docker swarm, and <c>state.New</c> is the swarmnet cluster.</summary>
 internal sealed class SpecTranslation(ImportState state, OldService service, List<ImportFinding> findings)
 {
     private const int AnonymousNameLength = 64;
@@ -49,7 +50,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         return spec;
     }
 
-    /// <summary>The paths of the non-empty fields that swarmnet's API types do not have.</summary>
+    /// <summary>The JSON paths of the non-empty fields that were lost because swarmnet's API types lack them.</summary>
     private static IEnumerable<string> DroppedFields(JsonNode? original, JsonNode? kept, string path) => original switch
     {
         JsonObject { Count: > 0 } fields => fields.SelectMany(field => DroppedFields(
@@ -90,9 +91,9 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         }
         if (!data.NeedsConstraint(service))
             yield break;
-        var pin = OnHosts(data.HostsOf(service));
-        Note($"it gets the constraint {pin}, because it has data there that swarmnet cannot bind");
-        yield return pin;
+        var hostConstraint = OnHosts(data.HostsOf(service));
+        Note($"it gets the constraint {hostConstraint}, because it has data there that swarmnet cannot bind");
+        yield return hostConstraint;
     }
 
     /// <summary>Whether a role or hostname constraint has the opposite result on the host's swarmnet node.</summary>
@@ -139,18 +140,17 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         _ => "",
     };
 
-    /// <summary>Reports the data of anonymous volumes, including an image's VOLUME, which new tasks lose.</summary>
+    /// <summary>Warns that new tasks lose the data of anonymous volumes, including an image's VOLUME.</summary>
     private void ReportMounts(ServiceSpecDto spec)
     {
         var mounts = spec.Mounts().ToList();
-        var ofImage = state.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
+        var imageVolumes = state.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
             .SelectMany(container => container.Volumes)
-            .Where(mount => mount.Source is { Length: AnonymousNameLength } name && name.All(char.IsAsciiHexDigitLower)
-                && mounts.TrueForAll(other => other.Source != name));
+            .Where(mount => IsAnonymousName(mount.Source) && mounts.TrueForAll(other => other.Source != mount.Source));
         var temporary = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Temporary);
-        var targets = temporary.Select(storage => storage.Mount).Concat(ofImage).Select(mount => mount.Target);
+        var targets = temporary.Select(storage => storage.Mount).Concat(imageVolumes).Select(mount => mount.Target);
         foreach (var target in targets.Distinct())
-            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // its cutover has not begun
+            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // the service's import has not begun
                 findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
                     + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
             else
@@ -163,14 +163,18 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         ReportBindMounts(mounts);
     }
 
+    private static bool IsAnonymousName(string? volume) =>
+        volume is { Length: AnonymousNameLength } && volume.All(char.IsAsciiHexDigitLower);
+
     private void ReportBindMounts(List<MountDto> mounts)
     {
-        var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
+        var byIsSocket = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
             .ToLookup(source => source.EndsWith("/docker.sock", StringComparison.Ordinal));
-        if (binds[true].Any())
+        var (sockets, paths) = (byIsSocket[true], byIsSocket[false]);
+        if (sockets.Any())
             Note("through the Docker socket it sees swarmnet's services, and no longer Swarm's");
-        if (binds[false].Any())
-            Note($"bind mounts are not copied, and must exist on its nodes: {ImportState.Join(binds[false])}");
+        if (paths.Any())
+            Note($"bind mounts are not copied, and must exist on its nodes: {ImportState.Join(paths)}");
     }
 
     private void Note(string text) => findings.Add(new(Subject, text));

@@ -4,23 +4,23 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// Keeps the data of relative bind mounts when the Compose file moves. The volume that replaces such a mount is named
-/// after the relative path (<c>name</c> below). After a move, <c>./data</c> becomes <c>../data</c> or
-/// <c>./app/data</c>, which would select a new, empty volume. The plan therefore continues to use the old path.
+/// Keeps the data of relative bind mounts when the Compose file moves. Such a mount is deployed as a volume that is
+/// named after the relative path. After a move, <c>./data</c> becomes <c>../data</c> or <c>./app/data</c>, which would
+/// select a new, empty volume. The plan therefore continues to use the old path.
 /// </summary>
 internal static class MovedPaths
 {
     /// <exception cref="CliException">the data may be in an unmounted volume named after an old path</exception>
     public static StackPlan KeepOldPaths(Invocation run, StackPlan plan, DeployedPaths deployed)
     {
-        var names = plan.ProjectPaths.Values.ToHashSet();
+        var plannedPaths = plan.ProjectPaths.Values.ToHashSet();
         // A path has moved if the same mount was deployed with a similar path, which the plan no longer uses.
         var moves = (
             from service in plan.Services
             from mount in service.Spec.Mounts()
             let name = plan.ProjectPaths.GetValueOrDefault(mount.Source ?? "")
             let old = deployed.VolumePathAt(service.Spec.Name!, mount.Target!)
-            where name is not null && old is not null && !names.Contains(old) && HaveSameSuffix(name, old)
+            where name is not null && old is not null && !plannedPaths.Contains(old) && HaveSameSuffix(name, old)
                 && !deployed.HasVolumeForPath(name)
             select (Name: name, Old: old)).Distinct().ToList();
         foreach (var (name, old) in moves)
@@ -37,13 +37,15 @@ internal static class MovedPaths
     /// <summary>Fails if a path would get an empty volume while an unmounted volume may have its old data.</summary>
     private static void RequireNoFormerVolume(StackPlan plan, DeployedPaths deployed)
     {
-        var names = plan.ProjectPaths.Values.ToHashSet();
-        foreach (var name in names
-            .Where(name => !deployed.IsInUse(name) && deployed.OverlappingVolumePaths([name]).Count == 0))
+        var plannedPaths = plan.ProjectPaths.Values.ToHashSet();
+        var newPaths = plannedPaths
+            .Where(path => !deployed.IsInUse(path) && deployed.OverlappingVolumePaths([path]).Count == 0);
+        foreach (var name in newPaths)
         {
-            var former = ((string[])["./", "./../", "./../../"]).Select(start => start + TrimLeadingDots(name))
+            string[] formerPrefixes = ["./", "./../", "./../../"];
+            var former = formerPrefixes.Select(prefix => prefix + TrimLeadingDots(name))
                 .Concat(deployed.PathsOfRemovedStack.Where(other => HaveSameSuffix(name, other)))
-                .FirstOrDefault(other => !names.Contains(other) && deployed.HasVolumeForPath(other));
+                .FirstOrDefault(other => !plannedPaths.Contains(other) && deployed.HasVolumeForPath(other));
             if (former is not null)
                 throw new CliException(
                     ExitCode.Conflict,
@@ -57,12 +59,14 @@ internal static class MovedPaths
     private static string? OldPathOf(string name, (string Name, string Old) move)
     {
         if (PathNames.RelativePath(move.Name, name) is { } inside)
-            return inside.Length == 0 ? move.Old
-                : Path.Join(move.Old == PathNames.ProjectRoot ? "." : move.Old, inside);
-        return PathNames.RelativePath(name, move.Name) is { } below
-            ? PathNames.WithParents(move.Old)
-                .FirstOrDefault(parent => PathNames.RelativePath(parent, move.Old) == below)
-            : null;
+        {
+            var oldFolder = move.Old == PathNames.ProjectRoot ? "." : move.Old;
+            return inside.Length == 0 ? move.Old : Path.Join(oldFolder, inside);
+        }
+        if (PathNames.RelativePath(name, move.Name) is not { } below)
+            return null;
+        return PathNames.WithParents(move.Old)
+            .FirstOrDefault(parent => PathNames.RelativePath(parent, move.Old) == below);
     }
 
     private static bool HaveSameSuffix(string name, string other)

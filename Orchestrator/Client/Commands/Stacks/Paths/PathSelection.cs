@@ -37,7 +37,7 @@ internal static class PathSelection
         var undecided = uses.Where(use => !deployed.IsInUse(use.Name) && !bindMounts.Contains(use.Name)
             && !volumes.Exists(path => PathNames.Overlap(path, use.Name)));
         foreach (var use in undecided)
-            if (!prefersUploads || HasTemplate(use) || (mayMount && IsOnEveryNode(run, use)))
+            if (!prefersUploads || HasTemplate(use) || (mayMount && IsAssumedOnEveryNode(run, use)))
                 bindMounts.Add(use.Name);
             else if (MayHaveLeftoverData(use))
             {
@@ -45,7 +45,8 @@ internal static class PathSelection
                     + $"{use.Service.Spec.Name} may have left data. To start without that data, use a named volume.");
                 bindMounts.Add(use.Name);
             }
-        // Overlapping paths must show the same files, so a bind mount's parent, and all paths in it, stay bind mounts.
+        // Overlapping paths must show the same files. So the parent of a bind mount stays a bind mount, and then so
+        // does every other path inside that parent.
         bindMounts.UnionWith(uses.FindAll(IsBindMount).Select(use => use.Name));
         return uses.FindAll(use => !IsBindMount(use));
 
@@ -76,6 +77,6 @@ internal static class PathSelection
 
     private static bool HasTemplate(PathUse use) => (use.Source + use.Target).Contains("{{", StringComparison.Ordinal);
 
-    private static bool IsOnEveryNode(Invocation run, PathUse use) =>
+    private static bool IsAssumedOnEveryNode(Invocation run, PathUse use) =>
         ServiceOptions.VolumeFailover.Read(use.Service.Spec.Labels) || run.Context.IsOnSharedFileSystem(use.Source);
 }

@@ -31,17 +31,18 @@ internal static class ExposureWarnings
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
-        if (scopes.Where(at => IsLost(at) && ServedPaths(spec, at).Any(IsLost)).Take(1).ToArray() is not [var scope])
+        var lostScopes = scopes.Where(at => LosesOption(at) && ServedPaths(spec, at).Any(LosesOption));
+        if (lostScopes.Take(1).ToArray() is not [var scope])
             return null;
         // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
         var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
-        var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
+        var stillProtected = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
                 && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
             .Select(inner => inner.Host + inner.Path).ToArray();
-        var exception = kept.Length == 0 ? "" : $", except under {string.Join(", ", kept)}";
+        var exception = stillProtected.Length == 0 ? "" : $", except under {string.Join(", ", stillProtected)}";
         return $"{spec.Name} no longer has {option.Flag}: {area} {effect}{exception}";
 
-        bool IsLost((string Host, string Path) at) => HasOptionAt(stored, at, option) && !IsProtected(at);
+        bool LosesOption((string Host, string Path) at) => HasOptionAt(stored, at, option) && !IsProtected(at);
 
         bool IsProtected((string Host, string Path) at) =>
             HasOptionAt(spec, at, option) || HasOptionAt(spec, at, substitute ?? option);
@@ -50,7 +51,7 @@ internal static class ExposureWarnings
     private static bool HasOptionAt(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
         ScopedOptions.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
 
-    /// <summary>For each domain, the shortest path within the scope that it serves.</summary>
+    /// <summary>For each of the service's routes that overlaps the scope, the shortest path that both cover.</summary>
     private static IEnumerable<(string Host, string Path)> ServedPaths(
         ServiceSpec spec, (string Host, string Path) scope) =>
         from route in GatewayOptions.Domains.Of(spec)

@@ -4,30 +4,30 @@ using Orchestrator.Contracts;
 namespace Orchestrator.Manager.Api.Services.Specs;
 
 /// <summary>Restores the fields that Docker's clients do not know, and therefore omit from every update.</summary>
-/// <remarks>These are the pod's further containers, the address and range of an otherwise unchanged host port, and
+/// <remarks>These are init containers and sidecars, the address and range of an otherwise unchanged host port, and
 /// whether an otherwise unchanged secret or config is pinned to its version.</remarks>
 internal static class OmittedFields
 {
     public static void Restore(ServiceSpecDto sent, ServiceSpec stored)
     {
         RestorePorts(sent, stored);
-        var (container, known) = (sent.TaskTemplate?.ContainerSpec, stored.Template.Container);
-        RestorePins(container?.Secrets, known.Secrets);
-        RestorePins(container?.Configs, known.Configs);
-        RestorePrivileges(container?.Privileges, known);
+        var (container, existing) = (sent.TaskTemplate?.ContainerSpec, stored.Template.Container);
+        RestoreVersionPins(container?.Secrets, existing.Secrets);
+        RestoreVersionPins(container?.Configs, existing.Configs);
+        RestorePrivileges(container?.Privileges, existing);
         RestorePod(sent.TaskTemplate, stored.Template);
     }
 
-    /// <summary>A client removes the pod by sending an empty one.</summary>
+    /// <summary>An omitted pod is kept. To remove init containers and sidecars, a client sends an empty pod.</summary>
     private static void RestorePod(TaskSpecDto? sent, TaskTemplate stored)
     {
         if (sent is null)
             return;
         foreach (var container in (sent.Pod?.Containers ?? []).OfType<PodContainerDto>())
-            if (stored.PodContainer(container.Name)?.Container is { } known)
+            if (stored.PodContainer(container.Name)?.Container is { } existing)
             {
-                RestorePins(container.ContainerSpec?.Secrets, known.Secrets);
-                RestorePins(container.ContainerSpec?.Configs, known.Configs);
+                RestoreVersionPins(container.ContainerSpec?.Secrets, existing.Secrets);
+                RestoreVersionPins(container.ContainerSpec?.Configs, existing.Configs);
             }
 
         sent.Pod ??= PodMapper.Write(stored.Pod);
@@ -38,21 +38,21 @@ internal static class OmittedFields
     private static void RestorePrivileges(PrivilegesDto? sent, ContainerSpec stored)
     {
         if (sent is not { CredentialSpec.ValueKind: JsonValueKind.Null, NoNewPrivileges: null }
-            || PrivilegesMapper.Write(stored) is not { } known)
+            || PrivilegesMapper.Write(stored) is not { } existing)
             return;
-        sent.NoNewPrivileges = known.NoNewPrivileges;
-        sent.Seccomp ??= known.Seccomp;
-        sent.AppArmor ??= known.AppArmor;
+        sent.NoNewPrivileges = existing.NoNewPrivileges;
+        sent.Seccomp ??= existing.Seccomp;
+        sent.AppArmor ??= existing.AppArmor;
     }
 
     private static void RestorePorts(ServiceSpecDto sent, ServiceSpec stored)
     {
-        var known = (stored.Endpoint?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)
+        var storedPorts = (stored.Endpoint?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)
             .Select(ServiceSpecMapper.Port).ToList();
         foreach (var port in (sent.EndpointSpec?.Ports ?? []).OfType<PortConfigDto>())
-            if (known.Find(old => IsSame(old, port)) is { } previous)
+            if (storedPorts.Find(old => IsSame(old, port)) is { } previous)
             {
-                known.Remove(previous);
+                storedPorts.Remove(previous);
                 port.HostIp ??= previous.HostIp;
                 port.PublishedPortEnd ??= previous.PublishedPortEnd;
             }
@@ -62,7 +62,7 @@ internal static class OmittedFields
         (old.PublishMode, old.Protocol, old.TargetPort, old.PublishedPort)
         == (port.PublishMode, port.Protocol ?? old.Protocol, port.TargetPort, port.PublishedPort);
 
-    private static void RestorePins(IReadOnlyList<INamedFile>? sent, ImmutableArray<FileReference> stored)
+    private static void RestoreVersionPins(IReadOnlyList<INamedFile>? sent, ImmutableArray<FileReference> stored)
     {
         foreach (var file in (sent ?? []).OfType<INamedFile>().Where(file => file.Follow is null))
             if (stored.Any(old => old.IsPinned && old.Id.Value == file.Id && old.Target == file.File?.Name))

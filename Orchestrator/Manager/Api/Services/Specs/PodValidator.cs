@@ -11,7 +11,7 @@ internal static class PodValidator
     public static void Check(ServiceSpec spec, ServiceSpec? before)
     {
         var (main, podContainers) = (PodOptions.MainName.Of(spec), spec.Template.PodContainers());
-        Name($"label {PodOptions.MainName.Label}", main);
+        CheckName($"label {PodOptions.MainName.Label}", main);
         if (podContainers.IsEmpty)
             return;
         if (podContainers.Length > TaskContainers.MaxPodContainers)
@@ -20,7 +20,7 @@ internal static class PodValidator
         var names = new HashSet<string>(StringComparer.Ordinal);
         foreach (var podContainer in podContainers)
         {
-            Name(Field, podContainer.Name);
+            CheckName(Field, podContainer.Name);
             if (podContainer.Name == main)
                 throw ApiException.Bad($"{Field}: '{main}' is the name of the main container: choose another name, or "
                     + $"set the label {PodOptions.MainName.Label}");
@@ -38,7 +38,7 @@ internal static class PodValidator
         RequireSameDrivers(spec.Template);
     }
 
-    private static void Name(string field, string name)
+    private static void CheckName(string field, string name)
     {
         if (name.Length is 0 or > Limits.NameLength || name[0] == '-' || name[^1] == '-'
             || !name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
@@ -55,7 +55,7 @@ internal static class PodValidator
             throw ApiException.Bad(ServiceOptions.Find(other) is null
                 ? $"Options: unknown option {other}: expected one of {PerContainerOptions.List}"
                 : $"Options: {other} applies to the whole service: set it as a service label");
-        // Without the service's labels, which were checked with the main container.
+        // Check it as a single-container spec. The service's labels were already checked with the main container.
         var view = spec.ViewOf(podContainer) with { Labels = podContainer.Options };
         if (TaskWideSetting(view) is { } setting)
             throw ApiException.Bad($"{setting} must be set on the main container, and then applies to the whole task");
@@ -80,12 +80,14 @@ internal static class PodValidator
         _ => null,
     };
 
-    private static string? SidecarOnlySetting(PodContainer podContainer) =>
-        podContainer.Options.Keys.FirstOrDefault(label => PerContainerOptions.IsProbe(label)
-            || label == PodOptions.PreStop.Label || label == PodOptions.PreStopSleep.Label) is { } option
-            ? $"the option {option}"
-        : podContainer.Container.Health?.Test is [not "NONE", ..] ? "a health check"
-        : null;
+    private static string? SidecarOnlySetting(PodContainer podContainer)
+    {
+        var option = podContainer.Options.Keys.FirstOrDefault(label => PerContainerOptions.IsProbe(label)
+            || label == PodOptions.PreStop.Label || label == PodOptions.PreStopSleep.Label);
+        if (option is not null)
+            return $"the option {option}";
+        return podContainer.Container.Health?.Test is [not "NONE", ..] ? "a health check" : null;
+    }
 
     /// <summary>The first container creates a volume, and the engine ignores the options of the others.</summary>
     private static void RequireSameDrivers(TaskTemplate template)

@@ -8,15 +8,16 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <param name="Affinity">equal values prefer the same task; null for none</param>
 internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backend>? Tried, ulong? Affinity, long Now)
 {
-    /// <summary>A sticky session keeps a task that was ejected for errors: others may have caused them.</summary>
+    /// <summary>A sticky session keeps its task after an ejection for errors, which other clients may cause.</summary>
     public bool HasSession { get; init; }
 }
 
-/// <summary>Balances over ready tasks: canary or stable by weight, then the less busy of two random tasks.</summary>
+/// <summary>Load-balances requests over a service's ready tasks. It picks the canary or stable group by weight, then
+/// the less busy of two random tasks. A circuit breaker temporarily ejects a failing task from the pool.</summary>
 internal sealed class BackendPool
 {
-    /// <summary>Random draws before a scan for an eligible task.</summary>
-    private const int Draws = 4;
+    /// <summary>How many random tasks are tried before a linear scan for an eligible one.</summary>
+    private const int RandomAttempts = 4;
 
     /// <summary>Canaries are ejected only briefly, because their analysis needs requests as evidence.</summary>
     private static readonly TimeSpan CanaryEjection = TimeSpan.FromSeconds(2);
@@ -36,7 +37,10 @@ internal sealed class BackendPool
     {
         (_all, _random) = (backends, (ulong)seed);
         foreach (var (backend, task) in backends.Zip(service.Tasks))
-            (backend.Spec, _byHash[backend.Hash]) = (task, backend);
+        {
+            backend.Spec = task;
+            _byHash[backend.Hash] = backend;
+        }
         // A fallback is an old task that stays as a last resort until its replacement has been ready long enough.
         _fallbacks = Array.FindAll(backends, backend => backend.Spec.IsFallback);
         _stable = Array.FindAll(backends, backend => !backend.Spec.IsFallback);
@@ -62,7 +66,7 @@ internal sealed class BackendPool
 
     public bool Contains(ulong hash) => _byHash.ContainsKey(hash);
 
-    /// <summary>Whether a healthy task would remain if the request crashed <paramref name="next"/>.</summary>
+    /// <summary>Whether another healthy task would remain if a request made <paramref name="next"/> crash.</summary>
     public bool HasSpare(Backend next, BackendQuery query) => Array.Exists(
         _all, other => other != next && !other.Breaker.IsEjected && IsEligible(other, query, evenEjected: false));
 
@@ -114,8 +118,8 @@ internal sealed class BackendPool
     {
         if (query.Affinity is { } affinity)
             return ByAffinity(group, affinity, query, evenEjected);
-        var first = Draw(group, null, query, evenEjected);
-        var second = first is null || group.Length == 1 ? null : Draw(group, first, query, evenEjected);
+        var first = PickRandom(group, null, query, evenEjected);
+        var second = first is null || group.Length == 1 ? null : PickRandom(group, first, query, evenEjected);
         return second?.Active < first?.Active ? second : first;
     }
 
@@ -130,12 +134,12 @@ internal sealed class BackendPool
         return best;
     }
 
-    private Backend? Draw(Backend[] group, Backend? except, in BackendQuery query, bool evenEjected)
+    private Backend? PickRandom(Backend[] group, Backend? except, in BackendQuery query, bool evenEjected)
     {
         var index = 0;
-        for (var step = 0; group.Length > 0 && step < Draws + group.Length; step++)
+        for (var step = 0; group.Length > 0 && step < RandomAttempts + group.Length; step++)
         {
-            index = step < Draws ? (int)(NextRandom() % (uint)group.Length) : (index + 1) % group.Length;
+            index = step < RandomAttempts ? (int)(NextRandom() % (uint)group.Length) : (index + 1) % group.Length;
             if (group[index] != except && IsEligible(group[index], query, evenEjected))
                 return group[index];
         }
