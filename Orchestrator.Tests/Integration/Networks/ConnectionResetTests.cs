@@ -93,7 +93,7 @@ internal sealed class ConnectionResetTests
 
         foreach (var family in Conntrack.Families(hasIpv6: true))
         {
-            await flows.RefuseOthersAsync(family, servers, CancellationToken.None);
+            await flows.MarkFormerPrimaryFlowsAsync(family, servers, CancellationToken.None);
             await flows.EndAsync(family, none, static _ => false, none, CancellationToken.None);
         }
 

@@ -38,10 +38,10 @@ internal sealed class ScratchVolumesTests
         try
         {
             await PinAsync("a/b");
-            await File.WriteAllTextAsync($"{mount.Pin}/file", "kept");
+            await File.WriteAllTextAsync($"{mount.StagingPath}/file", "kept");
             await File.WriteAllTextAsync($"{mount.Directory}/.swarmnet-not-mounted", "");
             await PinAsync("a/b/file");
-            Assert.That(await File.ReadAllTextAsync(mount.Pin), Is.EqualTo("kept"));
+            Assert.That(await File.ReadAllTextAsync(mount.StagingPath), Is.EqualTo("kept"));
             Assert.That(await File.ReadAllLinesAsync("/proc/self/mounts"), Has.One.StartsWith($"tmpfs {mount.Directory} "));
 
             File.CreateSymbolicLink($"{mount.Directory}/out", root);
@@ -54,6 +54,6 @@ internal sealed class ScratchVolumesTests
             Directory.Delete(root, recursive: true);
         }
 
-        Task PinAsync(string subpath) => ScratchVolumes.CreateAsync([mount with { Subpath = subpath }], null, pinsSubpaths: true);
+        Task PinAsync(string subpath) => ScratchVolumes.CreateAsync([mount with { Subpath = subpath }], null, bindsSubpaths: true);
     }
 }

@@ -175,7 +175,7 @@ internal sealed class ControlPlane(int seed = 1)
             foreach (var part in State.Nodes.Keys.ToArray().SelectMany(
                 node => new NodeController().Decide(context with { State = State }, node).Parts))
                 decided |= Made(part);
-            foreach (var part in State.Sharers.Keys.ToArray().SelectMany(
+            foreach (var part in State.DependentTasks.Keys.ToArray().SelectMany(
                 task => new DependencyController().Decide(context with { State = State }, task).Parts))
                 decided |= Made(part);
             foreach (var part in Schedule(context with { State = State }).Parts)

@@ -19,7 +19,7 @@ internal static class UserWrites
         // Simulated clusters have no networks, which the API requires for a mesh port.
         if (state.Networks.IsEmpty && ActivationOptions.ScalesToZero(wanted.Spec))
             return wanted;
-        Assert.That(ServiceClaims.TryAllocate(state, wanted, out var service, out var problem), Is.True, problem);
+        Assert.That(ServiceAllocator.TryAllocate(state, wanted, out var service, out var problem), Is.True, problem);
         return service!;
     }
 }

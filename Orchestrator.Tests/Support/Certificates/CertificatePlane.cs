@@ -83,8 +83,8 @@ internal static class CertificatePlane
         state.All(StoredKinds.Certificates).GetValueOrDefault(host);
 
     /// <summary>Stores what a successful order or signature would.</summary>
-    public static void Issue(this ControlPlane plane, DomainCertificate row) => plane.Apply(Change.Update(CertificateRows.Issued(
-        row.Source == CertificateSource.Acme ? CertificateRows.WithAttempt(row, plane.Now) : row,
+    public static void Issue(this ControlPlane plane, DomainCertificate row) => plane.Apply(Change.Update(CertificateTransitions.Issued(
+        row.Source == CertificateSource.Acme ? CertificateTransitions.WithAttempt(row, plane.Now) : row,
         new IssuedCertificate
         {
             Source = row.Source, Chain = plane.Ids.Next(), NotBefore = plane.Now, NotAfter = plane.Now.AddDays(90),
@@ -93,8 +93,8 @@ internal static class CertificatePlane
         })));
 
     public static void Fail(this ControlPlane plane, DomainCertificate row, AcmeException? error = null) =>
-        plane.Apply(Change.Update(CertificateRows.Failed(
-            CertificateRows.WithAttempt(row, plane.Now), error ?? new AcmeException("refused"), null,
+        plane.Apply(Change.Update(CertificateTransitions.Failed(
+            CertificateTransitions.WithAttempt(row, plane.Now), error ?? new AcmeException("refused"), null,
             CertificateSources.SettingsOf(plane.State), plane.Now)));
 
     public static string? Served(this ControlPlane plane, Service service) =>

@@ -116,7 +116,7 @@ internal sealed class BackupHistoryProperties
 
         private static BackupRun Restore(BackupRig cluster, string snapshot) => cluster.Restore("data", run => run with
         {
-            Snapshot = snapshot, LoadsNewCopy = !run.Settings.Command.IsEmpty, CopiesFiles = !run.Settings.Command.IsEmpty,
+            Snapshot = snapshot, LoadsIntoNewVolume = !run.Settings.Command.IsEmpty, CopiesFiles = !run.Settings.Command.IsEmpty,
         });
 
         private BackupRig NewCluster(BackupRig? original)

@@ -236,7 +236,7 @@ internal sealed class BackupPlannerTests
                     _cluster.Plane.ChangeLeader();
                     _cluster.Plane.UpdateService(_db, spec => spec, template: true);
                     break;
-                case >= 5 and <= 8 when chosen is not null && BackupPlanner.HasStep(chosen):
+                case >= 5 and <= 8 when chosen is not null && BackupPlanner.NeedsWorker(chosen):
                     Complete(chosen, random.Next(8) == 0 ? new ResticResult { Error = "interrupted" } : Success);
                     break;
             }
@@ -313,7 +313,7 @@ internal sealed class BackupPlannerTests
     {
         Advance();
         var run = Find(id);
-        if (!BackupPlanner.HasStep(run))
+        if (!BackupPlanner.NeedsWorker(run))
             return null;
         Complete(run, run.Phase == failing ? new ResticResult { Error = "disk full" } : result);
         return run.Phase;

@@ -161,7 +161,7 @@ internal sealed class BackupRig
     private ImmutableArray<Change> Next()
     {
         var changes = BackupPlanner.Decide(State, Now, _ => false);
-        if (!changes.IsEmpty || Array.Find(Runs, BackupPlanner.HasStep) is not { } run)
+        if (!changes.IsEmpty || Array.Find(Runs, BackupPlanner.NeedsWorker) is not { } run)
             return changes;
         var plan = new StepPlan(State, run);
         foreach (var call in plan.Calls())

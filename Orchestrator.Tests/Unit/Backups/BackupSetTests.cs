@@ -80,7 +80,7 @@ internal sealed class BackupSetTests
         Assert.That(_rig.Restore(volume).Warning, Does.Contain("from the same stop"));
         Assert.That(_rig.Restore(volume, run => run with { Snapshot = id }).Error, Does.Contain($"--from {volume}"));
         Assert.That(_rig.Data, Is.EqualTo("1 1"));
-        _rig.Restore(volume, run => run with { Snapshot = id, IsAlone = true });
+        _rig.Restore(volume, run => run with { Snapshot = id, SkipsSiblingVolumes = true });
         Assert.That(_rig.Data, Is.EqualTo(volume == "data" ? "2 1" : "1 2"));
     }
 

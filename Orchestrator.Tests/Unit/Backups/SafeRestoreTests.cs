@@ -144,11 +144,11 @@ internal sealed class SafeRestoreTests
         Assert.That(subsets, Is.EqualTo(["1/3", "2/3", "2/3", "3/3", "1/3"]));
     }
 
-    private BackupRun Load() => _rig.Restore("data", run => run with { LoadsNewCopy = true, CopiesFiles = true });
+    private BackupRun Load() => _rig.Restore("data", run => run with { LoadsIntoNewVolume = true, CopiesFiles = true });
 
     private BackupRun LoadEmptyCopy(Func<BackupRun, BackupRun> change)
     {
-        var run = _rig.Restore("data", one => change(one with { LoadsNewCopy = true }));
+        var run = _rig.Restore("data", one => change(one with { LoadsIntoNewVolume = true }));
         _rig.Cluster.Run(); // the time for a task without a health check
         return _rig.Finish(run.Id);
     }

@@ -243,7 +243,7 @@ public sealed class CertificatePlanTests
             Current = hoursLeft is { } hours ? new() { Source = CertificateSource.Acme, NotAfter = _plane.Now.AddHours(hours) } : null,
         };
         var error = new AcmeResponse(status, """{"type":"urn:ietf:params:acme:error:any"}""", "", TimeSpan.FromHours(retryAfterHours)).ToException();
-        Assert.That(CertificateRows.Failed(row, error, null, AcmeSettings.Default, _plane.Now).Failure!.RetryAt, Is.EqualTo(_plane.Now.AddMinutes(minutes)));
+        Assert.That(CertificateTransitions.Failed(row, error, null, AcmeSettings.Default, _plane.Now).Failure!.RetryAt, Is.EqualTo(_plane.Now.AddMinutes(minutes)));
     }
 
     [Test]
@@ -267,8 +267,8 @@ public sealed class CertificatePlanTests
         var start = _plane.Now;
         for (var attempts = 1; attempts <= 4; attempts++)
         {
-            _plane.Apply(Change.Update(CertificateRows.Failed(
-                CertificateRows.WithAttempt(Row, _plane.Now), new AcmeException("refused"), "wrong record", AcmeSettings.Default, _plane.Now)));
+            _plane.Apply(Change.Update(CertificateTransitions.Failed(
+                CertificateTransitions.WithAttempt(Row, _plane.Now), new AcmeException("refused"), "wrong record", AcmeSettings.Default, _plane.Now)));
             Assert.That(_plane.Plan().Unreachable, Has.Count.EqualTo(attempts < 4 ? 1 : 0));
             _plane.Advance(TimeSpan.FromMinutes(1));
         }
@@ -285,7 +285,7 @@ public sealed class CertificatePlanTests
         _plane.Advance(TimeSpan.FromMinutes(1));
         Assert.That(_plane.Plan().Orders, Is.Empty);
         Assert.That(Row.Failure!.Error, Does.Contain("limit of 100 orders").And.EndWith("last error: refused"));
-        _plane.Advance(CertificateRows.AttemptWindow);
+        _plane.Advance(CertificateTransitions.AttemptWindow);
         Assert.That(_plane.Plan().Orders.Single().Failure!.Count, Is.EqualTo(1));
     }
 

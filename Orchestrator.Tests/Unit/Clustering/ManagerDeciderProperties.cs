@@ -40,10 +40,10 @@ public sealed class ManagerDeciderProperties
         foreach (var member in view.Membership.Members)
         {
             if (!member.Votes && view.IsDesired(member) && view.IsReachable(member) && view.CaughtUp.Contains(member.Id))
-                Assert.That(view.OthersOf(member), Is.Not.Empty, $"{member} should have a vote");
+                Assert.That(view.OtherMembersOfNode(member), Is.Not.Empty, $"{member} should have a vote");
             if (!view.IsDesired(member))
                 Assert.That(view.MarginWithout(member), Is.LessThan(0), $"{member} could go");
-            if (!view.IsReachable(member) && view.OthersOf(member).Any(view.IsReachable))
+            if (!view.IsReachable(member) && view.OtherMembersOfNode(member).Any(view.IsReachable))
                 Assert.That(view.MarginWithout(member), Is.LessThan(0), $"{member} is replaced");
         }
     }

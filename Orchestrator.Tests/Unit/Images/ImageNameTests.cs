@@ -48,7 +48,7 @@ public sealed class ImageNameTests
     [TestCase("localhost:5000/app:1", "localhost:5000/app:1")]
     [TestCase("ngin*", "ngin*")]
     public void Names_are_normalized_as_engines_list_them(string text, string listed) => Assert.That(
-        ImageName.Listed(text.Replace("D", Digest, StringComparison.Ordinal)),
+        ImageName.AsListedByEngine(text.Replace("D", Digest, StringComparison.Ordinal)),
         Is.EqualTo(listed.Replace("D", Digest, StringComparison.Ordinal)));
 
     [TestCase(null)]

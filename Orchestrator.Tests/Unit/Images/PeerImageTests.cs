@@ -78,7 +78,7 @@ public sealed class PeerImageTests
         Assert.That(kept.UseOf(new JsonObject { ["RepoTags"] = new JsonArray(tag) })?.Service, Is.EqualTo("web"));
 
         int Unused(string needed) => UnusedImages.Find(
-            [new(tag, "id", default, CopyOf: ImageName.Listed(Image))], [new() { ID = "id", RepoTags = [tag] }], [needed]).Count();
+            [new(tag, "id", default, CopyOf: ImageName.AsListedByEngine(Image))], [new() { ID = "id", RepoTags = [tag] }], [needed]).Count();
     }
 
     private static ServiceSpec WithImage(ServiceSpec spec, params Mount[] mounts) =>

@@ -86,7 +86,7 @@ public sealed class SwarmRollbackPlanTests
         clusters.Specs["shop_db"] = Plan(clusters).Services[0].Record.Store(clusters.Specs["shop_db"]);
         var task = new TaskDto { Id = "t", ServiceId = "new-shop_db", NodeId = "new-b", Status = new() { State = "starting" } };
         clusters.New = clusters.New with { Tasks = [task], Services = [] };
-        Assert.That(Plan(clusters).SwarmnetLeftovers(clusters.Scene.New).Single().Text, Is.EqualTo("task t on b has not ended"));
+        Assert.That(Plan(clusters).RemainingSwarmnetTasks(clusters.Scene.New).Single().Text, Is.EqualTo("task t on b has not ended"));
         clusters.NewNodes[1].Status.State = "down";
         clusters.Reached.Remove("b");
         Assert.That(Open(Plan(clusters).Findings).Single(), Does.Contain("--assume-down b"));

@@ -37,18 +37,18 @@ public sealed class CallerFilterTests
     [Test]
     public void The_task_of_a_removed_service_stays_guarded_until_it_is_gone()
     {
-        var tasks = PolicedTask.AllOf(DesiredOf([], Db), PolicedTask.AllOf(DesiredOf([Guarded], Db), []));
+        var tasks = TaskWithPolicy.AllOf(DesiredOf([], Db), TaskWithPolicy.AllOf(DesiredOf([Guarded], Db), []));
         Assert.That(tasks.Single().Policy, Is.EqualTo(Guarded.Policy));
-        Assert.That(PolicedTask.AllOf(DesiredOf([]), tasks), Is.Empty);
+        Assert.That(TaskWithPolicy.AllOf(DesiredOf([]), tasks), Is.Empty);
     }
 
     [Test]
     public void A_task_that_the_view_does_not_list_is_closed_only_beside_an_allow_list()
     {
-        var policy = PolicedTask.AllOf(Joining(DesiredOf([Guarded])), []).Single().Policy;
+        var policy = TaskWithPolicy.AllOf(Joining(DesiredOf([Guarded])), []).Single().Policy;
         Assert.That((policy.RestrictsCallers, policy.AllowFrom.Length), Is.EqualTo((true, 0)));
-        Assert.That(PolicedTask.AllOf(Joining(DesiredOf([Guarded with { Endpoints = [] }])), []), Is.Empty);
-        Assert.That(PolicedTask.AllOf(Joining(DesiredOf([Guarded], Web)), []), Is.Empty, "its address has a new owner");
+        Assert.That(TaskWithPolicy.AllOf(Joining(DesiredOf([Guarded with { Endpoints = [] }])), []), Is.Empty);
+        Assert.That(TaskWithPolicy.AllOf(Joining(DesiredOf([Guarded], Web)), []), Is.Empty, "its address has a new owner");
 
         static NetworkIntent Joining(NetworkIntent desired) => desired with
         {
@@ -64,7 +64,7 @@ public sealed class CallerFilterTests
     public void A_bucket_holds_50_ms_but_at_least_two_packets(long rate, int mtu, string expected) =>
         Assert.That(ShapingDevices.Bucket("bi0", rate, mtu), Does.EndWith($"rate {rate}bit {expected}\n"));
 
-    private static CallerFilter FilterOf(NetworkIntent desired) => CallerFilter.Of(desired.View, PolicedTask.AllOf(desired, []));
+    private static CallerFilter FilterOf(NetworkIntent desired) => CallerFilter.Of(desired.View, TaskWithPolicy.AllOf(desired, []));
 
     private static NetworkIntent DesiredOf(RoutedService[] services, params RoutedTask[] tasks) => new(
         NetworkView.Empty.With(new NetworkSet { Complete = true, Self = 1, Services = [.. services], Tasks = [.. tasks] })!,

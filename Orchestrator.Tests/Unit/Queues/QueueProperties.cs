@@ -204,7 +204,7 @@ public sealed class QueueProperties
                 && task.Status.State.HoldsResources() && state.SpecOf(task).Namespace == space)
             .SelectMany(task => QueueInvariants.AmountsOf(state.SpecOf(task))).ToLookup(one => one.Resource, one => one.Amount);
         var fairShare = victim.Eviction!.Reason.EndsWith("fair share", StringComparison.Ordinal) ? queue.FairShare - 1e-9 : 0;
-        return state.SharersOf(victim.Id).Values.Append(victim).SelectMany(task => QueueInvariants.AmountsOf(state.SpecOf(task)))
+        return state.DependentTasksOf(victim.Id).Values.Append(victim).SelectMany(task => QueueInvariants.AmountsOf(state.SpecOf(task)))
             .Select(held => queue.Resources.Single(one => one.Name == held.Resource))
             .Any(one => staying[one.Name].Sum() >= Math.Max(one.Guaranteed, fairShare * one.Capacity));
     }

@@ -114,7 +114,7 @@ internal sealed class QueueRig
                 Plane.Apply([.. decision.Changes]);
         }
         foreach (var part in State.Nodes.Keys.SelectMany(node => new NodeController().Decide(Context, node).Parts)
-            .Concat(State.Sharers.Keys.SelectMany(task => new DependencyController().Decide(Context, task).Parts)))
+            .Concat(State.DependentTasks.Keys.SelectMany(task => new DependencyController().Decide(Context, task).Parts)))
             Plane.Propose(part);
     }
 

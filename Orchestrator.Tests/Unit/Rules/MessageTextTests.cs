@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.Rules;
 /// <summary>No decision reads a message's text. Testing for an empty message or for a changed one is allowed.</summary>
 public sealed class MessageTextTests
 {
-    private static readonly string[] Conversions = ["Core/Model/Tasks/ReleasedTexts.cs", "Client/Transport/LegacyErrors.cs"];
+    private static readonly string[] Conversions = ["Core/Model/Tasks/LegacyMessages.cs", "Client/Transport/LegacyErrors.cs"];
 
     /// <summary>They turn the errors of other programs and libraries into typed results or better messages.</summary>
     private static readonly string[] EdgeParsers =

@@ -35,7 +35,7 @@ public sealed class VolumeIdentityFileTests
     [Test]
     public void A_large_inventory_keeps_the_newest_identities_within_its_size()
     {
-        var listed = VolumeIdentityFile.WithinLimit([.. Enumerable.Range(0, VolumeInventory.MaxVolumes).Select(number => new EngineVolume
+        var listed = VolumeIdentityFile.TrimToSizeLimit([.. Enumerable.Range(0, VolumeInventory.MaxVolumes).Select(number => new EngineVolume
         {
             Name = $"{number:d100}", Id = Identity.Id, IsLocal = true, Identity = Identity with { Name = $"{number:d100}", Generation = number },
         })]);

@@ -181,8 +181,8 @@ internal sealed class GeneratedCluster
     {
         if (!state.Tasks.Values.Any(other => other.ServiceId == shared.ServiceId && state.IsUnplaced(other)))
             return true;
-        var (sharers, others) = (state.Service(task.ServiceId)!.Spec.Mode.Replicas, state.Service(shared.ServiceId)!.Spec.Mode.Replicas);
-        var limit = Math.Max(1, (sharers + Math.Max(others, 1) - 1) / Math.Max(others, 1));
+        var (dependents, others) = (state.Service(task.ServiceId)!.Spec.Mode.Replicas, state.Service(shared.ServiceId)!.Spec.Mode.Replicas);
+        var limit = Math.Max(1, (dependents + Math.Max(others, 1) - 1) / Math.Max(others, 1));
         return (ulong)state.Tasks.Values.Count(other => other.ServiceId == task.ServiceId && other.Revision == task.Revision && other.Id != task.Id
             && IsWanted(other) && other.Eviction is null && other.Status.State.HoldsResources()
             && other.Grant?.Shared.Any(each => each.TaskId == shared.Id) == true) < limit;

@@ -23,7 +23,7 @@ public sealed class SchedulingEventProperties
                     () => $"{waiting.ServiceId} waits: {waiting.Status.Error}");
                 Assert.That(waiting.Status.Error, Is.Not.Empty, "it says why it waits");
             }
-            foreach (var task in state.Sharers.Values.SelectMany(sharers => sharers.Values).Where(task => task.Desired <= TaskState.Running && task.Eviction is null))
+            foreach (var task in state.DependentTasks.Values.SelectMany(dependents => dependents.Values).Where(task => task.Desired <= TaskState.Running && task.Eviction is null))
                 Assert.That(task.Grant!.Shared.Select(shared => state.Task(shared.TaskId)), Has.All.Matches<ServiceTask?>(
                     other => other is { Desired: <= TaskState.Running } && other.NodeId == task.NodeId && other.Status.State.HoldsResources()),
                     () => $"{task.ServiceId} shares what is not there");

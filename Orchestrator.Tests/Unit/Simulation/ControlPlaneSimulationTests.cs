@@ -142,7 +142,7 @@ public sealed class ControlPlaneSimulationTests
                 plane.State.TasksOn(node.Id).Values.Count(task => task.Status.State.HoldsResources())));
         }
         // A task on a lost node stays wanted until its replacement runs.
-        foreach (var slot in plane.State.Tasks.Values.Where(task => MayRun(task) && !NodeFitness.IsLost(plane.State, task))
+        foreach (var slot in plane.State.Tasks.Values.Where(task => MayRun(task) && !NodeFitness.IsNodeLost(plane.State, task))
             .GroupBy(task => (task.ServiceId, task.SlotKey)))
             Assert.That(slot.Count(), Is.LessThanOrEqualTo(
                 plane.State.Service(slot.Key.ServiceId)?.Spec.Update?.Order == UpdateOrder.StartFirst ? 2 : 1),

@@ -49,7 +49,7 @@ public sealed class SecretStoreTests
         var spec = WithRef(new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, id, name);
         Assert.That(ServiceFiles.ProblemOf(plane.State, spec), Is.EqualTo(problem));
         var service = new Service { Id = new ServiceId("web"), Spec = spec };
-        Assert.That(ServiceClaims.TryAllocate(plane.State, service, out _, out _), Is.EqualTo(problem is null));
+        Assert.That(ServiceAllocator.TryAllocate(plane.State, service, out _, out _), Is.EqualTo(problem is null));
     }
 
     [Test]

@@ -29,20 +29,20 @@ public sealed class TaskIndexTests
             foreach (var id in ids)
                 Service(plane.State, id);
             Nodes(plane.State);
-            Sharers(plane.State);
+            DependentTasks(plane.State);
         }
     }
 
-    private static void Sharers(StateSnapshot state)
+    private static void DependentTasks(StateSnapshot state)
     {
         var shared = from task in state.Tasks.Values
                      where Holds(task)
                      from each in task.Grant?.Shared ?? []
                      select (each.TaskId.Value, task);
         Assert.That(
-            state.Sharers.SelectMany(group => group.Value.Values.Select(sharer => (group.Key, sharer))), Is.EquivalentTo(shared));
+            state.DependentTasks.SelectMany(group => group.Value.Values.Select(dependent => (group.Key, dependent))), Is.EquivalentTo(shared));
         foreach (var task in state.Tasks.Values)
-            Assert.That(state.SharersOf(task.Id).Keys, Is.EquivalentTo(shared.Where(pair => pair.Value == task.Key).Select(pair => pair.task.Key)));
+            Assert.That(state.DependentTasksOf(task.Id).Keys, Is.EquivalentTo(shared.Where(pair => pair.Value == task.Key).Select(pair => pair.task.Key)));
     }
 
     private static void Service(StateSnapshot state, ServiceId id)

@@ -101,7 +101,7 @@ internal sealed class InterruptionTests
     private static void AssertDetails(TaskStatus status, TaskError expected)
     {
         Assert.That(status.StoredDetails, Is.EqualTo(expected));
-        Assert.That(ReleasedTexts.DetailsOf(status), Is.EqualTo(expected));
+        Assert.That(LegacyMessages.DetailsOf(status), Is.EqualTo(expected));
     }
 
     private static async Task<WorkerRig> RunningAsync()

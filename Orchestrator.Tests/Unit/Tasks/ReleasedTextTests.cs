@@ -108,7 +108,7 @@ internal sealed class ReleasedTextTests
         plane.AddService("web", 1);
         plane.Settle();
         var status = new TaskStatus { State = TaskState.Failed, StoredMinReady = MinReadyKind.Node, HasUnappliedUploads = true }
-            .WithError(ReleasedTexts.HostShutdown, TaskError.Of(TaskErrorKind.HostEvent));
+            .WithError(LegacyMessages.HostShutdown, TaskError.Of(TaskErrorKind.HostEvent));
         var update = new TaskStatusUpdate { TaskId = plane.State.Tasks.Values.Single().Id, Status = status };
 
         var stored = (ServiceTask)StatusDecision.Decide(plane.State, [new(node.Id, update)], plane.Now).Single().Value!;
@@ -126,7 +126,7 @@ internal sealed class ReleasedTextTests
     public void An_update_status(string released, UpdateReason reason, string wait = "")
     {
         var old = FormatRules.ToStore(new UpdateStatus().WithMessage(released, reason), Formats.DataSafety);
-        Assert.That((old.StoredReason, old.Reason, ReleasedTexts.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
+        Assert.That((old.StoredReason, old.Reason, LegacyMessages.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
         Assert.That(old.WithMessage(Reworded, reason).Reason, Is.EqualTo(reason));
     }
 
@@ -150,7 +150,7 @@ internal sealed class ReleasedTextTests
         const string notice = "the uploaded files were not applied to /data, because a task has written data there";
         Assert.That(LegacyErrors.IsRestarting(new() { Err = "restarting: the container has exited" }), Is.True);
         Assert.That(LegacyErrors.HasUnappliedUploads(new() { Notice = notice }), Is.True);
-        Assert.That(ReleasedTexts.HasUnappliedUploads(new() { Notice = notice }), Is.True);
+        Assert.That(LegacyMessages.HasUnappliedUploads(new() { Notice = notice }), Is.True);
     }
 
     private static ServiceTask TaskWith(TaskStatus status) => new() { Id = new TaskId("t"), ServiceId = new ServiceId("s"), Status = status };

@@ -150,7 +150,7 @@ internal sealed class TaskStory
         {
             ScanPorts => Container! with { Listening = OpenPorts },
             Step.Probe => Listens ? Container : null,
-            Step.Drain drain => IsUnserved || (IsInUse && !drain.OnlyUnserved) ? Container : null,
+            Step.Drain drain => IsUnserved || (IsInUse && !drain.OnlyUnread) ? Container : null,
             _ => Container,
         }));
     }

@@ -49,7 +49,7 @@ internal sealed class ImageVolumeTests
         [
             new TaskMapper(state).Write(state.Task(task.Id)!).Status.Notice,
             ImageVolumeDiagnosis.Of(state).Single().Fix,
-            UnsavedData.WarningOf(state, state.Volumes.Values.Single()),
+            AnonymousVolumeWarnings.WarningOf(state, state.Volumes.Values.Single()),
         ];
         Assert.That(texts, Has.All.Contain("at /db/data itself (the mount at /db does not include it)"));
     }

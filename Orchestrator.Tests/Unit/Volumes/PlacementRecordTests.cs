@@ -98,14 +98,14 @@ public sealed class PlacementRecordTests
         cluster.Scale(cluster.Create("stopped", Folder), 0);
         var old = cluster.Create("old", Folder);
         cluster.Remove(cluster.Create("first", Folder));
-        cluster.Plane.Apply([.. Enumerable.Range(1, PlacementRecords.MaxRowsOfRemovedServices - 1).Select(number =>
+        cluster.Plane.Apply([.. Enumerable.Range(1, PlacementRecords.MaxRemovedServiceRecords - 1).Select(number =>
             Change.Create(new PlacementRecord { ServiceName = $"job{number}", Meta = ObjectMeta.New(cluster.Plane.Now) }))]);
         cluster.Plane.Advance(TimeSpan.FromDays(1));
         cluster.Remove(old);
         cluster.Create("large", Folder, replicas: PlacementRecords.MaxSlots + 1);
 
         var rows = cluster.State.Placements;
-        Assert.That(rows, Has.Count.EqualTo(PlacementRecords.MaxRowsOfRemovedServices + 2));
+        Assert.That(rows, Has.Count.EqualTo(PlacementRecords.MaxRemovedServiceRecords + 2));
         Assert.That(rows.Keys.Where(name => !name.StartsWith("job", StringComparison.Ordinal)), Is.EqualTo(["large", "old", "stopped"]));
         Assert.That(rows["large"].Nodes, Has.Length.EqualTo(PlacementRecords.MaxSlots));
     }

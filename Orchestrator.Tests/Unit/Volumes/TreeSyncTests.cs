@@ -78,8 +78,8 @@ public sealed class TreeSyncTests
     [Test]
     public void A_settled_file_is_not_read_again_but_a_recently_changed_one_is()
     {
-        using (var root = TreeCalls.OpenRoot(Source))
-            Assume.That(TreeCalls.TracksMappedWrites(root), "this file system is always compared by content");
+        using (var root = TreeSyscalls.OpenRoot(Source))
+            Assume.That(TreeSyscalls.TracksMappedWrites(root), "this file system is always compared by content");
         Write("table", Block);
         var reads = new List<int>();
         foreach (var guard in new[] { TimeSpan.FromDays(1), TimeSpan.FromDays(-1), TimeSpan.FromDays(-1) })
@@ -127,9 +127,9 @@ public sealed class TreeSyncTests
         using (var file = File.OpenHandle($"{Source}/sparse", FileMode.Create, FileAccess.Write))
             RandomAccess.Write(file, "end"u8, 20 << 20);
         Assert.That(await FinishAsync(), Is.LessThan(Block));
-        using var root = TreeCalls.OpenRoot(Target);
-        using var copy = TreeCalls.Find(root, "sparse")!;
-        Assert.That(TreeCalls.StatusOf(copy).AllocatedBytes, Is.LessThan(1 << 20));
+        using var root = TreeSyscalls.OpenRoot(Target);
+        using var copy = TreeSyscalls.Find(root, "sparse")!;
+        Assert.That(TreeSyscalls.StatusOf(copy).AllocatedBytes, Is.LessThan(1 << 20));
     }
 
     [Test]
@@ -203,7 +203,7 @@ public sealed class TreeSyncTests
 
     private void Resume()
     {
-        using var root = TreeCalls.OpenRoot(Target);
+        using var root = TreeSyscalls.OpenRoot(Target);
         using var index = new BinaryWriter(new MemoryStream());
         TreeSender.WriteIndex(root, index, TimeProvider.System, _ => { });
         _index = ((MemoryStream)index.BaseStream).ToArray();
@@ -215,7 +215,7 @@ public sealed class TreeSyncTests
 
     private byte[] Send(TreePass pass)
     {
-        using var root = TreeCalls.OpenRoot(Source);
+        using var root = TreeSyscalls.OpenRoot(Source);
         using var old = new BinaryReader(new MemoryStream(_index));
         using var index = new BinaryWriter(new MemoryStream());
         using var output = new BinaryWriter(new MemoryStream());
@@ -227,7 +227,7 @@ public sealed class TreeSyncTests
 
     private void Receive(byte[] pass, string? target = null)
     {
-        using var root = TreeCalls.OpenRoot(target ?? Target);
+        using var root = TreeSyscalls.OpenRoot(target ?? Target);
         using var input = new BinaryReader(new MemoryStream(pass));
         new TreeReceiver(root, input, _ => { }).Run();
     }
@@ -270,36 +270,36 @@ public sealed class TreeSyncTests
     {
         var path = DrawPath(random);
         var name = System.Text.Encoding.Latin1.GetString(System.Text.Encoding.UTF8.GetBytes(Path.GetFileName(path)));
-        using var parent = TreeCalls.OpenRoot(Path.GetDirectoryName(path)!);
-        using var file = TreeCalls.Find(parent, name);
-        var type = file is null ? 0 : TreeCalls.StatusOf(file).Type;
+        using var parent = TreeSyscalls.OpenRoot(Path.GetDirectoryName(path)!);
+        using var file = TreeSyscalls.Find(parent, name);
+        var type = file is null ? 0 : TreeSyscalls.StatusOf(file).Type;
         switch (random.Next(14))
         {
             case < 4 when type is 0 or TreeStatus.RegularFile:
                 ChangeContent(random, path);
                 break;
             case 4 or 5:
-                TreeCalls.CreateDirectory(parent, name);
+                TreeSyscalls.CreateDirectory(parent, name);
                 break;
             case 6 when type == TreeStatus.Directory && !Directory.EnumerateFileSystemEntries(path).Any(one => one.Contains('\ufffd')):
                 Directory.Delete(path, recursive: true);
                 break;
             case 6 or 7:
-                TreeCalls.Unlink(parent, name, isDirectory: false);
+                TreeSyscalls.Unlink(parent, name, isDirectory: false);
                 break;
             case 8:
                 Directory.Move(path, DrawPath(random));
                 break;
             case 9:
                 var link = DrawPath(random);
-                using (var directory = TreeCalls.OpenRoot(Path.GetDirectoryName(link)!))
-                    TreeCalls.CreateHardLink(directory, random.Next(4) == 0 ? "\u00ff\n" : $"{"abc"[random.Next(3)]}", parent, name);
+                using (var directory = TreeSyscalls.OpenRoot(Path.GetDirectoryName(link)!))
+                    TreeSyscalls.CreateHardLink(directory, random.Next(4) == 0 ? "\u00ff\n" : $"{"abc"[random.Next(3)]}", parent, name);
                 break;
             case 10 when random.Next(2) == 0:
-                TreeCalls.CreateSymbolicLink(parent, name, $"missing/\u00fe{random.Next(9)}");
+                TreeSyscalls.CreateSymbolicLink(parent, name, $"missing/\u00fe{random.Next(9)}");
                 break;
             case 10:
-                TreeCalls.CreateNode(parent, name, random.Next(2) == 0 ? 0x1000u : 0x2000u, device: 0x103);
+                TreeSyscalls.CreateNode(parent, name, random.Next(2) == 0 ? 0x1000u : 0x2000u, device: 0x103);
                 break;
             default:
                 ChangeMetadata(random, file ?? parent);
@@ -315,7 +315,7 @@ public sealed class TreeSyncTests
         if (random.Next(5) == 0)
             RandomAccess.SetLength(file, offset);
         else if (random.Next(4) == 0)
-            TreeCalls.PunchHole(file, offset, data.Length);
+            TreeSyscalls.PunchHole(file, offset, data.Length);
         else
             RandomAccess.Write(file, data, offset);
     }
@@ -324,23 +324,23 @@ public sealed class TreeSyncTests
     {
         switch (random.Next(6))
         {
-            case 0 when TreeCalls.StatusOf(file).Type != TreeStatus.SymbolicLink:
-                TreeCalls.SetMode(file, (uint)random.Next(0x1000) | 0x140);
+            case 0 when TreeSyscalls.StatusOf(file).Type != TreeStatus.SymbolicLink:
+                TreeSyscalls.SetMode(file, (uint)random.Next(0x1000) | 0x140);
                 break;
             case 1:
-                TreeCalls.SetOwner(file, (uint)random.Next(70_000), (uint)random.Next(70_000));
+                TreeSyscalls.SetOwner(file, (uint)random.Next(70_000), (uint)random.Next(70_000));
                 break;
             case 2:
-                TreeCalls.SetTimes(file, default, new(random.Next(), (uint)random.Next(1_000_000_000)));
+                TreeSyscalls.SetTimes(file, default, new(random.Next(), (uint)random.Next(1_000_000_000)));
                 break;
             case 3:
-                TreeCalls.SetAttribute(file, "user.note", BitConverter.GetBytes(random.Next()));
+                TreeSyscalls.SetAttribute(file, "user.note", BitConverter.GetBytes(random.Next()));
                 break;
             case 4:
-                TreeCalls.RemoveAttribute(file, "user.note");
+                TreeSyscalls.RemoveAttribute(file, "user.note");
                 break;
             default:
-                TreeCalls.SetAttribute(file, "system.posix_acl_default", Acl);
+                TreeSyscalls.SetAttribute(file, "system.posix_acl_default", Acl);
                 break;
         }
     }

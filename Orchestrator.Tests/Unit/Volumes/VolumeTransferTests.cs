@@ -69,7 +69,7 @@ public sealed class VolumeTransferTests
     [Test]
     public void A_walk_reports_progress_for_each_file()
     {
-        using var root = TreeCalls.OpenRoot(_folder.Child("source"));
+        using var root = TreeSyscalls.OpenRoot(_folder.Child("source"));
         using var summary = new TreeSummary();
         var reports = 0;
         summary.AddTree(root, _ => reports++);

@@ -17,12 +17,12 @@ public static class ServiceReach
             ReferenceEqualityComparer.Instance);
 
     /// <summary>The host access permissions that a task needs because of its node, beyond those of its spec.</summary>
-    public static IEnumerable<HostNeed> HostAccessOnNode(StateSnapshot state, ServiceTask task)
+    public static IEnumerable<HostPermission> HostAccessOnNode(StateSnapshot state, ServiceTask task)
     {
         if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
             yield break;
         if (node.Runtime == NodeDescription.ProcessRuntime)
-            yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
+            yield return new(HostPermissions.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
         // A volume with driver options counts as host access. A task with the NoHostVolumes restriction needs no
         // permission, because the agent denies it such volumes. Requiring one would keep its author from fixing it.
@@ -35,17 +35,17 @@ public static class ServiceReach
                 continue;
             var name = volumeMounts.FirstOrDefault(volume => volume.Mount.Source == mount.Source)?.Name;
             if (name is null || node.Volumes?.Covers(name) != true) // the node's volume inventory may be incomplete
-                yield return new(HostNeeds.Mount,
+                yield return new(HostPermissions.Mount,
                     $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");
             else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 }) // 0: no driver options
-                yield return new(HostNeeds.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
+                yield return new(HostPermissions.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
         }
     }
 
     /// <summary>The services whose network or volumes this service shares now, or may share later.</summary>
     /// <remarks>A reference may match one service by name and another by ID. Both are returned, because the ID applies
     /// once the named service is gone.</remarks>
-    public static IEnumerable<Service> Sources(StateSnapshot state, Service service)
+    public static IEnumerable<Service> SharedServicesOf(StateSnapshot state, Service service)
     {
         foreach (var name in SharedServiceNames(state, service))
         {
@@ -58,7 +58,7 @@ public static class ServiceReach
     }
 
     /// <summary>The services that share this service's network or volumes, or are waiting to share them.</summary>
-    public static IEnumerable<Service> Sharers(StateSnapshot state, Service service)
+    public static IEnumerable<Service> DependentTasks(StateSnapshot state, Service service)
     {
         // Claims is a reverse index: from a shared service's name or ID to the services and revisions that use it.
         var candidates = state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Spec.Name))
@@ -68,8 +68,8 @@ public static class ServiceReach
             if (state.Service(id) is { } other && SharedServiceNames(state, other).Any(name =>
                 name == service.Key || name.Equals(service.Spec.Name, StringComparison.OrdinalIgnoreCase)))
                 yield return other;
-        foreach (var sharer in LiveTasks(state, service).SelectMany(task => state.SharersOf(task.Id).Values))
-            if (!sharer.Status.State.IsTerminal() && state.Service(sharer.ServiceId) is { } other)
+        foreach (var dependent in LiveTasks(state, service).SelectMany(task => state.DependentTasksOf(task.Id).Values))
+            if (!dependent.Status.State.IsTerminal() && state.Service(dependent.ServiceId) is { } other)
                 yield return other;
     }
 

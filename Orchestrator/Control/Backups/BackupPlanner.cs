@@ -20,9 +20,9 @@ public static class BackupPlanner
     public static readonly TimeSpan WaitTimeout = TimeSpan.FromHours(1);
 
     /// <summary>Whether a worker must run restic now. Only a group's first run prepares and prunes.</summary>
-    public static bool HasStep(BackupRun run) => run.Error.Length == 0 && run.Phase switch
+    public static bool NeedsWorker(BackupRun run) => run.Error.Length == 0 && run.Phase switch
     {
-        BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirst,
+        BackupPhase.Preparing or BackupPhase.Pruning => run.IsFirstInGroup,
         BackupPhase.Saving => run.Snapshot.Length == 0,
         BackupPhase.Precopying or BackupPhase.Restoring or BackupPhase.Importing => true,
         BackupPhase.Queued or BackupPhase.Stopping or BackupPhase.Starting => false,
@@ -49,7 +49,7 @@ public static class BackupPlanner
         ];
         var started = Array.FindAll(active, run => run.Phase != BackupPhase.Queued);
         var restoringVolumes = active.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
-        return active.Where(run => run.IsFirst)
+        return active.Where(run => run.IsFirstInGroup)
             .Select(run => AdvanceGroup(state, run, started, restoringVolumes, now, hasWorker))
             .FirstOrDefault(changes => !changes.IsEmpty, []);
     }
@@ -116,7 +116,7 @@ public static class BackupPlanner
     private static bool NeedsRepository(BackupRun restore) =>
         restore is { Phase: BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing }
             or { Phase: BackupPhase.Queued, Group.Length: > 0 } // its snapshots are already chosen
-            or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true };
+            or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsIntoNewVolume: true };
 
     /// <summary>Such a run must not block other runs, because it may be waiting for a replica's restore.</summary>
     private static bool IsWaitingToStop(BackupRun run) =>
@@ -156,7 +156,7 @@ public static class BackupPlanner
                 : null;
         if (IsRepositoryBusy(run, started))
             return "another backup or restore is using the repository";
-        var active = started.Where(other => other is { IsFirst: true, IsRestore: false })
+        var active = started.Where(other => other is { IsFirstInGroup: true, IsRestore: false })
             .Count(other => other.Namespace == run.Namespace && !IsWaitingToStop(other));
         return active >= MaxActive ? $"{MaxActive} other backups are in progress" : null;
     }

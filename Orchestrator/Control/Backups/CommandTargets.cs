@@ -39,9 +39,9 @@ public static class CommandTargets
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         var group = ServiceReach.TransitiveClosure(
-            service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
+            service, linked => ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
         var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
-        var specNeeds = specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null));
+        var specNeeds = specs.SelectMany(spec => HostPermissions.Of(spec, state, apiPort: null));
         var nodeNeeds = group.SelectMany(linked => state.TasksOf(linked.Id).Values)
             .Where(other => !other.Status.State.IsTerminal())
             .SelectMany(other => ServiceReach.HostAccessOnNode(state, other));

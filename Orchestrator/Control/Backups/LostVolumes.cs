@@ -92,5 +92,5 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
         _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
 
     private bool HasServingTask(ServiceId service) =>
-        state.TasksOf(service).Values.Any(task => task.Status.IsServing && !NodeFitness.IsLost(state, task));
+        state.TasksOf(service).Values.Any(task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task));
 }

@@ -57,7 +57,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     {
         var chosen = run.IsRestore ? RestoreTarget() : EligibleReplicas.FirstOrDefault() ?? throw NotReady(run.Volume);
         var dataIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.DataId);
-        var selection = _selection with { Volume = chosen.Copy.DisplayName, Copies = [.. dataIds] };
+        var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeDataIds = [.. dataIds] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
 
@@ -123,7 +123,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         if (last is not { Replica: { } earlier })
             return DataIdOfNewestSnapshot(history);
         var dataId = last.IsRestore ? last.DataId : earlier.DataId;
-        return RunningReplicas.Any(replica => earlier.Copies.Contains(replica.Copy.DataId)) ? dataId : null;
+        return RunningReplicas.Any(replica => earlier.VolumeDataIds.Contains(replica.Copy.DataId)) ? dataId : null;
     }
 
     /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's data ID is reused only if a

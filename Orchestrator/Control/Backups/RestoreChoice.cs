@@ -19,7 +19,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private bool IsFromSameVolume => run.Source == run.Volume;
 
-    private bool SkipsSiblings => run.IsAlone || !IsFromSameVolume;
+    private bool SkipsSiblings => run.SkipsSiblingVolumes || !IsFromSameVolume;
 
     private BackupOwners Owners => history.Owners;
 
@@ -61,7 +61,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private static BackupRun AsFileRestore(BackupRun restore) => restore with
     {
-        LoadsNewCopy = false, CopiesFiles = false, UsesScratchService = false,
+        LoadsIntoNewVolume = false, CopiesFiles = false, UsesScratchService = false,
         Settings = restore.Settings with { Command = [] },
     };
 

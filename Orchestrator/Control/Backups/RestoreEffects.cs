@@ -9,7 +9,7 @@ public static class RestoreEffects
 {
     /// <summary>The other volumes of the same tasks, which the restore may replace too.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
-        run.IsAlone || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
+        run.SkipsSiblingVolumes || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Transitive(run.Volume, _ => true)];
 
@@ -22,7 +22,7 @@ public static class RestoreEffects
 
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
-        var overwritesWithDump = run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false };
+        var overwritesWithDump = run is { Settings.Command.IsEmpty: false, LoadsIntoNewVolume: false };
         if (overwritesWithDump)
         {
             var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
@@ -35,7 +35,7 @@ public static class RestoreEffects
         if (copies is [var replica] && ReplicaVolumes.MayBeReplica(state, replica))
             yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
                 + "data. This can damage software that replicates its data";
-        if (run.LoadsNewCopy && copies is [var replaced])
+        if (run.LoadsIntoNewVolume && copies is [var replaced])
             foreach (var risk in DumpLoadRisks(state, run, replaced, target))
                 yield return risk;
         if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } refusal)

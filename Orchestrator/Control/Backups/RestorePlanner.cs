@@ -30,7 +30,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         // Of several volumes that are restored together, only the first counts. The others may be restored again.
         var unfinished = state.All(StoredKinds.BackupRuns).Values
-            .Where(run => run is { IsRestore: true, IsFinished: false, IsFirst: true });
+            .Where(run => run is { IsRestore: true, IsFinished: false, IsFirstInGroup: true });
         if (unfinished.Any(run => run.Volume == name))
             throw StorageException.InUse($"volume {name} is already being restored");
         if (unfinished.Count() >= MaxRestores)
@@ -58,7 +58,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (state.Format < Formats.DataSafety)
             return run;
         var siblings = new VolumeSiblings(state, ns).Transitive(name, _ => true);
-        return run with { IsAlone = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
+        return run with { SkipsSiblingVolumes = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
     }
 
     /// <summary>Uses the backup policy's restore command, which runs with the policy author's permissions.</summary>
@@ -84,7 +84,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
         var sourceNode = options.Node is null && sourceTask.NodeId is { } id ? state.Node(id) : null;
         var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : RequireTargetNode();
-        return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
+        return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesScratchService = true };
     }
 
     public BackupRun Place(BackupRun run) => PlaceReplicaDump(run)
@@ -119,7 +119,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     {
         var isExplicitDump = hasCommand && (options.HasSource || options.HasRepository);
         if (!isExplicitDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
-            throw StorageException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
+            throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, template));
         if (isOneReplica && !options.HasCommand)
             throw WholeServiceRefusal(template);
         if (!hasCommand)
@@ -153,12 +153,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.IsServing)
                 ? IntoNewCopy(run, damaged)
                 : throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
-        var current = _copies.FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
+        var current = _copies.FirstOrDefault() ?? throw VolumeErrors.NotFound(name);
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
             throw StorageException.Conflict(
                 $"{CommandTargets.NoTaskMessage(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
         return CanDuplicate(current, CommandTargets.Find(state, run, current))
-            ? run with { NodeId = current.NodeId, LoadsNewCopy = true, CopiesFiles = true }
+            ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
             : run;
     }
 
@@ -184,7 +184,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (LoadReadiness.WriterOf(state, lost) is null)
             throw StorageException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is "
                 + "none: deploy its service, or scale it up");
-        return run with { NodeId = RequireTargetNode().Id, LoadsNewCopy = true };
+        return run with { NodeId = RequireTargetNode().Id, LoadsIntoNewVolume = true };
     }
 
     private Node RequireTargetNode()

@@ -14,7 +14,7 @@ public static class RunGroups
     public static BackupRun[] RunsOf(StateSnapshot state, BackupRun run) => run.Group.Length == 0 ? [run] :
     [
         .. state.All(StoredKinds.BackupRuns).Values.Where(other => other.Group == run.Group)
-            .OrderBy(other => !other.IsFirst).ThenBy(other => other.Volume, StringComparer.Ordinal),
+            .OrderBy(other => !other.IsFirstInGroup).ThenBy(other => other.Volume, StringComparer.Ordinal),
     ];
 
     public static string RunIdOf(BackupRun first, string volume) => $"{StableHash.Of($"{first.Id}/{volume}"):x16}";
@@ -58,7 +58,7 @@ public static class RunGroups
             || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var copy])
             return RunsOf(state, run);
         var catalog = new BackupCatalog(state);
-        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(copy);
+        var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(copy);
         if (siblings.Count == 0)
             return [run];
         if (state.Format < Formats.DataSafety)

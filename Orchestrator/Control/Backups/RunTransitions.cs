@@ -65,7 +65,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (Array.Find(runs, member => ActiveCopies(member).Length > 1) is { } withSeveralCopies)
             return Fail(MultipleCopiesError(withSeveralCopies.Volume));
         // A restore into a new copy has its own target node. Any other run of a volume uses the active copy's node.
-        var restoresToNewCopy = run.LoadsNewCopy || (run.IsRestore && run.Settings.Command.IsEmpty);
+        var restoresToNewCopy = run.LoadsIntoNewVolume || (run.IsRestore && run.Settings.Command.IsEmpty);
         var node = run.NodeId;
         if (!run.IsCluster && !restoresToNewCopy)
         {
@@ -110,7 +110,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var evictions = Suspensions.EvictMountingTasks(state, active, now);
         if (!evictions.IsEmpty || reachable.Any(copy => VolumeLocks.UsersOf(state, copy).Any()))
             return evictions;
-        if (run.LoadsNewCopy)
+        if (run.LoadsIntoNewVolume)
             return run.CopiesFiles ? Enter(BackupPhase.Restoring, Runs) : BeginDumpLoad();
         foreach (var member in Runs)
             VolumeCutover.Complete(_volumes, NewCopyOf(member)!, ActiveCopies(member));
@@ -187,7 +187,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 
     private static VolumeLock LockOf(BackupRun member) => new()
     {
-        Table = Table.BackupRuns, Operation = member.IsFirst ? member.Id : member.Group,
+        Table = Table.BackupRuns, Operation = member.IsFirstInGroup ? member.Id : member.Group,
         Reason = member.IsRestore ? "being restored" : "being backed up",
     };
 
@@ -245,7 +245,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         if (run.IsRestore || state.Format < Formats.DataSafety)
             return null;
-        var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveCopies(run)[0]);
+        var siblings = new VolumeSiblings(state, run.Namespace).BackedUpWith(ActiveCopies(run)[0]);
         return siblings.Except(Runs.Select(member => member.Volume)).Any()
             ? ReleaseAndEnter(
                 BackupPhase.Queued, Runs.Select(member => member with { Group = "", StoppedAt = null, Warning = "" }))
@@ -303,13 +303,13 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (dataId != copy.DataId)
             warnings.Add(ReplacedWarning(member));
         var isDump = SnapshotNames.KindOf(run) == SnapshotNames.Dump;
-        if (!isDump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
+        if (!isDump && AnonymousVolumeWarnings.WarningOf(state, copy) is { Length: > 0 } unsaved)
             warnings.Add(unsaved);
         return dataId;
     }
 
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
-        $"{ReleasedTexts.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
+        $"{LegacyMessages.VolumeReplaced}, so its earlier snapshots are kept. Restore one with --snapshot, "
         + "or accept the current data with swarmnet volume backup --accept "
         + BackupCatalog.Arguments(member.Namespace, member.Volume));
 
@@ -324,7 +324,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         {
             return Fail(e.Message);
         }
-        if (runs[0] is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
+        if (runs[0] is { Settings.Command.IsEmpty: false, LoadsIntoNewVolume: false })
             return Enter(BackupPhase.Importing, runs); // a dump for the running task needs no new copy
         // A group is queued again to acquire all its locks at once, so that two operations cannot deadlock.
         return runs.Length > 1 ? ReleaseAndEnter(BackupPhase.Queued, runs) : BeginDownload(runs);
@@ -336,7 +336,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
             return Fail("the node was removed");
         foreach (var member in runs)
             VolumeCutover.Begin(_volumes, EngineNames.Of(member.Namespace, member.Volume), node, LockOf(member));
-        return Enter(runs[0].LoadsNewCopy ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
+        return Enter(runs[0].LoadsIntoNewVolume ? BackupPhase.Stopping : BackupPhase.Restoring, runs);
     }
 
     private ImmutableArray<Change> BeginDumpLoad()
@@ -415,7 +415,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     /// <summary>Records the details of a failure, and the downtime. Pruning does not count as downtime.</summary>
     private BackupRun WithOutcome(BackupRun member, bool hasFailed)
     {
-        if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsNewCopy: false })
+        if (hasFailed && run is { Phase: BackupPhase.Importing, LoadsIntoNewVolume: false })
             member = member.WithWarning(
                 "the command may have applied a part of the dump: repeat the restore before you use the data");
         if (hasFailed && run.IsRestore && state.Format >= Formats.Version05)

@@ -106,7 +106,7 @@ public sealed class SnapshotAcceptance
     private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasDataId(s));
 
     private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
-        !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && ReleasedTexts.FoundReplacedVolume(run));
+        !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && LegacyMessages.FoundReplacedVolume(run));
 
     /// <summary>If the volume still contains unaccepted data, returns every untagged snapshot since its creation. The
     /// runs that reported those snapshots as replaced may have been deleted from the history.</summary>

@@ -12,7 +12,7 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
     public ResticStreamRequest Request { get; } = request;
 
     /// <summary>Set only for the safety dump before a restore, which may fail because the data is damaged.</summary>
-    public BackupSettings? UndoSettings { get; init; }
+    public BackupSettings? SafetyDumpSettings { get; init; }
 
     public ResticResult Result { get; set; } = new();
 }
@@ -83,7 +83,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
         var call = new StepCall(run.Settings.Repository, TransferRequest(operation, copy));
-        var safetyDump = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? SafetyDumpCall(copy!) : null;
+        var safetyDump = operation == ResticOperation.RestoreStream && !run.LoadsIntoNewVolume ? SafetyDumpCall(copy!) : null;
         if (safetyDump is not null)
             yield return safetyDump;
         yield return call;
@@ -121,7 +121,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         {
             Tags = SnapshotNames.SafetySnapshotTagsOf(state.Cluster!, copy), FileName = SnapshotNames.FileOf(run),
         };
-        return new StepCall(settings.Repository, request) { UndoSettings = settings };
+        return new StepCall(settings.Repository, request) { SafetyDumpSettings = settings };
     }
 
     private static ResticResult WithUndoHint(ResticResult load, ResticResult safetyDump)

@@ -49,7 +49,7 @@ public sealed partial class VolumeSiblings(StateSnapshot state, string ns)
     }
 
     /// <summary>The other volumes that are backed up while the tasks are stopped for this copy's backup.</summary>
-    public List<string> SavedWith(Volume copy) => Transitive(copy.DisplayName, name =>
+    public List<string> BackedUpWith(Volume copy) => Transitive(copy.DisplayName, name =>
         _catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
         && BackupCatalog.ActiveCopies(state, ns, name) is [{ IsCreated: true } other]
         && other.NodeId == copy.NodeId);

@@ -65,7 +65,7 @@ public static class AuthServers
     public static bool IsServer(StateSnapshot state, ServiceId id) => ReferencesOf(state).Contains(id);
 
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
-    public static IEnumerable<Service> SitesOf(StateSnapshot state, ServiceId server) =>
+    public static IEnumerable<Service> ProtectedServicesOf(StateSnapshot state, ServiceId server) =>
         ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site)
             .Distinct().Select(id => state.Unscoped.Service(id)!);
 

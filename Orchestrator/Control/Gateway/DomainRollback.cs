@@ -92,7 +92,7 @@ internal static class DomainRollback
     /// <summary>The proxy options are valid, and do not add the ingress network to tasks that lacked it.</summary>
     private static bool ProxyOptionsWork(StateSnapshot state, ServiceSpec spec, ServiceSpec earlierSpec) =>
         GatewayRules.Problem(spec) is null && RouteAdmission.NetworkProblem(state, spec) is null
-        && (!GatewayOptions.ChangesNetworks(spec) || GatewayOptions.ChangesNetworks(earlierSpec));
+        && (!GatewayOptions.JoinsIngressOnlyForDomain(spec) || GatewayOptions.JoinsIngressOnlyForDomain(earlierSpec));
 
     /// <summary>A node enforces network policies in its overlay router, so the tasks may use only overlays.</summary>
     private static bool NetworkPolicyWorks(StateSnapshot state, ServiceSpec spec) =>

@@ -21,7 +21,7 @@ public static class PlannedOutages
     /// old task's resources. Services from before version 0.4, which lack the automatic update order, get no queueing:
     /// their clients may rely on a refused connection.
     /// </summary>
-    public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
+    public static bool QueuesConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingReplacement(task)
             && task.Status.State != TaskState.Running && MayServeSoon(state, service, task)
             && (!IsUnschedulable(task) || service.UpdateStatus is { IsInProgress: true }));
@@ -54,7 +54,7 @@ public static class PlannedOutages
         if (replacement.Status.State == TaskState.Running)
             return GatewayOptions.Domains.IsSet(service.Spec);
         if (replacement.NodeId is null && state.Task(replacement.Restart!.Replaces) is { } oldTask)
-            return !NodeFitness.IsLost(state, oldTask);
+            return !NodeFitness.IsNodeLost(state, oldTask);
         return !Restarts.IsFinal(state, replacement);
     }
 }

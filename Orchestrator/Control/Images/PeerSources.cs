@@ -44,7 +44,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 
     /// <summary>The service, or one whose network or volumes it shares, has privileges on the host.</summary>
     private static bool HasHostAccess(StateSnapshot state, Service service) =>
-        ServiceReach.TransitiveClosure(service, item => ServiceReach.Sources(state, item))
+        ServiceReach.TransitiveClosure(service, item => ServiceReach.SharedServicesOf(state, item))
             .SelectMany(item => ServiceReach.SpecsInUse(state, item))
             .Any(spec => HasHostAccess(state, spec));
 
@@ -52,7 +52,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
     private static bool HasHostAccess(StateSnapshot state, ServiceSpec spec)
     {
         var template = spec.Template.MapContainers(item => item with { Mounts = item.Mounts.RemoveAll(IsRemote) });
-        return HostNeeds.Of(spec with { Template = template with { LogDriver = null } }, state, apiPort: null)
+        return HostPermissions.Of(spec with { Template = template with { LogDriver = null } }, state, apiPort: null)
             .Any(need => need.Kind != "host-port");
     }
 

@@ -41,7 +41,7 @@ internal static class MemoryVictims
         var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
         return StopPermit.Request(gate, [worst.Task], StopCause.MemoryPressure, out _)?.Evict(
             worst.Task,
-            $"{ReleasedTexts.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
+            $"{LegacyMessages.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
     }
 
@@ -72,7 +72,7 @@ internal static class MemoryVictims
         if (task is not { Desired: <= TaskState.Complete, Eviction: null, Status.State: TaskState.Running }
             || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
             return null;
-        ServiceTask[] group = [task, .. SharedTasks.AllSharersOf(task, state).Where(SharedTasks.IsStaying)];
+        ServiceTask[] group = [task, .. SharedTasks.AllDependentsOf(task, state).Where(SharedTasks.IsStaying)];
         if (group.Any(member => member.PinnedNode is not null || LocalData.Has(state, member)))
             return null;
         return new Victim(task, Occupant.Of(state, task).Level,

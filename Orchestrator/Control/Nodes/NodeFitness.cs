@@ -14,7 +14,7 @@ namespace Orchestrator.Control.Nodes;
 public static class NodeFitness
 {
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
-    public static bool IsLost(StateSnapshot state, ServiceTask task) =>
+    public static bool IsNodeLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is not { IsDown: false };
 
     /// <summary>Whether a task that must never run twice may still run, because its down node is not fenced.</summary>
@@ -52,7 +52,7 @@ public static class NodeFitness
         if (HasProtectedDependency(state, task))
             return true;
         // A down node would apply the stop when it reconnects, even if other replicas are unavailable by then.
-        return IsProtectedFromDrain(state, task) && (IsLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
+        return IsProtectedFromDrain(state, task) && (IsNodeLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
     /// <summary>Whether a drain must get the approval of the <see cref="AvailabilityGate"/> to stop the task. This is
@@ -60,9 +60,9 @@ public static class NodeFitness
     /// that pins them to the node, and a disruption budget or other replicas of the same database.</summary>
     public static bool IsProtectedFromDrain(StateSnapshot state, ServiceTask task)
     {
-        if (VolumeLocks.RestoredBy(state, task) is not null)
+        if (VolumeLocks.DumpTargetOf(state, task) is not null)
             return true; // the task or a dependent task is restoring a database dump
-        ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
+        ServiceTask[] group = [.. AvailabilityGate.WithDependents(state, [task])];
         var mustStayAvailable =
             group.Any(member => AvailabilityGate.HasBudget(state, member) || HasDatabasePeers(member));
         return mustStayAvailable && group.Any(member => VolumeFailover.IsPinnedByData(state, member));
@@ -73,14 +73,14 @@ public static class NodeFitness
 
     /// <summary>Whether the task depends on a task that is protected from the drain. The two stop together.</summary>
     private static bool HasProtectedDependency(StateSnapshot state, ServiceTask task) =>
-        AvailabilityGate.WithOwners(state, task).Skip(1) // the first is the task itself
+        AvailabilityGate.WithDependencies(state, task).Skip(1) // the first is the task itself
             .Where(dependency => IsGlobal(task) || !IsGlobal(dependency)) // global tasks stop later: see LeavesLast
             .Any(dependency => !ReservationTable.IsLeaving(dependency) && IsProtectedFromDrain(state, dependency));
 
     /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsDueForRescheduling(TaskPlan plan, ServiceTask task)
     {
-        if (!IsLost(plan.State, task))
+        if (!IsNodeLost(plan.State, task))
             return false;
         if (plan.State.Node(task.NodeId!.Value) is not { } node
             || plan.State.Service(task.ServiceId) is not { } service)
@@ -115,7 +115,7 @@ public static class NodeFitness
 
     /// <summary>A global task stays on a drained node until the other tasks, which may need it, have ended.</summary>
     public static bool LeavesLast(StateSnapshot state, ServiceTask task) =>
-        IsGlobal(task) && task.Status.State == TaskState.Running && IsDrained(state, task) && !IsLost(state, task)
+        IsGlobal(task) && task.Status.State == TaskState.Running && IsDrained(state, task) && !IsNodeLost(state, task)
         && state.TasksOn(task.NodeId!.Value).Values
             .Any(other => !IsGlobal(other) && other.Status.State.HoldsResources());
 

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Queues;
 /// <summary>Reserves capacity for a <see cref="Claimant"/>: a group of identical pending tasks that fit on no node. As
 /// in Kueue, a queue is a namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by
 /// preempting other queues' tasks. A task is nominated for its node, as with <c>nominatedNodeName</c>.</summary>
-internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeHolds holds)
+internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeReservations holds)
 {
     /// <summary>The wait before reclaiming. It lets short tasks finish, and slows cascading preemptions.</summary>
     public static readonly TimeSpan ReclaimDelay = TimeSpan.FromSeconds(10);
@@ -49,7 +49,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
 
     private bool TryReserveNode(Claimant claimant, BlockedTasks blocked, int taskIndex)
     {
-        if (holds.TryHold(claimant, blocked.Tasks[taskIndex]) is not { } reservation)
+        if (holds.TryReserve(claimant, blocked.Tasks[taskIndex]) is not { } reservation)
             return false;
         run.Nominate(blocked.Tasks[taskIndex].Id, reservation);
         ChargeToQueue(claimant, blocked.Indexes[taskIndex],
@@ -99,7 +99,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (isPartial)
             nodes.InsertRange(
                 0, _nodesWithVictims.Select(index => run.Table[index]).Where(claimant.LacksOnlyResources));
-        nodes.RemoveAll(holds.IsHeld); // victims there would also have to make room for the task that reserved the node
+        nodes.RemoveAll(holds.IsReserved); // victims there would also have to make room for the task that reserved the node
         var plan = _planner.Plan(claimant, nodes, minShare);
         if (plan is null && isPartial)
             run.WakeAt(run.Now + SearchPeriod);

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Queues;
 /// Tasks that were nominated for a node by a preemption go first, then the replacement tasks of rolling updates, then
 /// batches from the queues by weighted dominant resource fairness. A queue that exceeds its guarantee is borrowing.
 /// A queue may also reserve one node for a large task, so that small tasks cannot starve it: see
-/// <see cref="NodeHolds"/>. A group is a range of identical tasks in the task array, and a batch is a slice of a group.
+/// <see cref="NodeReservations"/>. A group is a range of identical tasks in the task array, and a batch is a slice of a group.
 /// </summary>
 internal sealed class QueueRun
 {
@@ -26,7 +26,7 @@ internal sealed class QueueRun
     private readonly SchedulingRun _run;
     private readonly ServiceTask[] _tasks;
     private readonly QueueShares _shares;
-    private readonly NodeHolds _holds;
+    private readonly NodeReservations _holds;
     private readonly QueueClaims _claims;
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
     private readonly Dictionary<QueueShare, TaskGroup> _reservingTasks = [];
@@ -44,7 +44,7 @@ internal sealed class QueueRun
     {
         (_state, _run, _tasks, _wakeEvents) = (state, run, tasks, waiting);
         _shares = new QueueShares(state, groups.Select(group => group.Request.Spec));
-        _holds = new NodeHolds(state, run, tasks);
+        _holds = new NodeReservations(state, run, tasks);
         _claims = new QueueClaims(state, run, _shares, _holds);
         run.Blocked = [];
     }
@@ -117,7 +117,7 @@ internal sealed class QueueRun
     {
         if (task.Nomination is { IsHold: false })
             return Category.Nominated;
-        if (_holds.IsHolding(task))
+        if (_holds.HasReservation(task))
             return Category.Reserving;
         return ReplacesInUpdate(task, group) ? Category.Replacing : Category.Queued;
     }

@@ -84,10 +84,10 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     {
         if (target.IsStopping || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
             return null;
-        var sharers = SharedTasks.AllSharersOf(target.Holder, state);
-        Occupant[] victims = sharers.Count == 0
+        var dependents = SharedTasks.AllDependentsOf(target.Holder, state);
+        Occupant[] victims = dependents.Count == 0
             ? [target]
-            : [target, .. occupants.Where(peer => !peer.IsStopping && sharers.Any(task => task.Id == peer.Holder.Id))];
+            : [target, .. occupants.Where(peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Holder.Id))];
         return victims.Any(IsPinnedToNode) ? null : victims;
     }
 

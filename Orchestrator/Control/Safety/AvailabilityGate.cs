@@ -90,7 +90,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// <summary>Records tasks that the same decision stops regardless of budgets.</summary>
     public void CountAsStopped(IEnumerable<ServiceTask> tasks)
     {
-        foreach (var task in WithSharers(_state, tasks))
+        foreach (var task in WithDependents(_state, tasks))
             if (_stopped.Add(task.Id))
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
@@ -99,15 +99,15 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// race, each stops a task that the other one requires unchanged, so the store accepts only the first.</summary>
     public IEnumerable<Change> Preconditions() => _requiresAllTasksByService
         .SelectMany(pair => RequiredTasksOf(pair.Key, requiresAll: pair.Value))
-        .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
+        .SelectMany(task => WithDependencies(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
-    public static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
-        tasks.SelectMany(task => WithSharers(state, state.SharersOf(task.Id).Values).Prepend(task));
+    public static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
+        tasks.SelectMany(task => WithDependents(state, state.DependentTasksOf(task.Id).Values).Prepend(task));
 
     /// <summary>The task, followed by all tasks that it depends on directly or indirectly.</summary>
-    public static IEnumerable<ServiceTask> WithOwners(StateSnapshot state, ServiceTask task) =>
+    public static IEnumerable<ServiceTask> WithDependencies(StateSnapshot state, ServiceTask task) =>
         (task.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).OfType<ServiceTask>()
-        .SelectMany(owner => WithOwners(state, owner)).Prepend(task);
+        .SelectMany(owner => WithDependencies(state, owner)).Prepend(task);
 
     private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
 
@@ -121,7 +121,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 
     private Volume? VolumeBeingRestored(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
         ? null
-        : tasks.Select(task => VolumeLocks.RestoredBy(_state, task)).FirstOrDefault(volume => volume is not null);
+        : tasks.Select(task => VolumeLocks.DumpTargetOf(_state, task)).FirstOrDefault(volume => volume is not null);
 
     private string? FirstViolation(ServiceTask[] serving, StopRule rule)
     {
@@ -208,7 +208,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// broken service. A backup or move (OneByOne) repairs nothing, so it also counts the starting tasks.</summary>
     private ServiceTask[] ServingTasksOf(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
-        .. WithSharers(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
+        .. WithDependents(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
             && (Serves(task) || (rule.StopConcurrency == StopConcurrency.OneByOne && IsStarting(task)))),
     ];
 
@@ -218,7 +218,7 @@ public sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
     /// <summary>The task is ready, and neither it nor a dependency is stopping. <c>Run: 0</c> excludes jobs.</summary>
     private bool Serves(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
-        && (HasDependencies(task) ? WithOwners(_state, task).All(IsNotStopping) : IsNotStopping(task));
+        && (HasDependencies(task) ? WithDependencies(_state, task).All(IsNotStopping) : IsNotStopping(task));
 
     private bool IsNotStopping(ServiceTask task) =>
         task.Suspension is null && !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);

@@ -10,7 +10,7 @@ internal static class Dependents
     /// authenticate requests through it.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
         ReferrerKeys(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
-            .OfType<Service>().Concat(AuthServers.SitesOf(state, service.Id))
+            .OfType<Service>().Concat(AuthServers.ProtectedServicesOf(state, service.Id))
             .Where(other => other.Id != service.Id).DistinctBy(other => other.Id);
 
     /// <summary>Like <see cref="Of"/>, but ignores authentication and returns each dependent's newest revision. This

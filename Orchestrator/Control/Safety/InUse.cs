@@ -57,7 +57,7 @@ public sealed class InUse(StateSnapshot state)
 
     /// <summary>The other services, of any namespace, that use the server for forward authentication.</summary>
     public IEnumerable<Service> ServicesOf(Service server) =>
-        AuthServers.SitesOf(state, server.Id).Where(user => user.Id != server.Id);
+        AuthServers.ProtectedServicesOf(state, server.Id).Where(user => user.Id != server.Id);
 
     /// <summary>Whether a service refers to the network, or any object has an address on it.</summary>
     public bool IsUsed(NetworkId network) =>

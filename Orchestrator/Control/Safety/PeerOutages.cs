@@ -43,7 +43,7 @@ internal static class PeerOutages
             && HasFailedUpdate(peer) && HasStoppedHealthyTask(state.TasksOf(peer.Id).Values, since));
 
     /// <summary>Whether the task history must keep this task, as the last evidence that a peer was healthy.</summary>
-    public static bool IsLastWorkingTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slotTasks) =>
+    public static bool IsLastHealthyTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slotTasks) =>
         state.Service(task.ServiceId) is { } service && DatabasePeers.IsCandidate(state, service)
         && slotTasks.Where(WasHealthy).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !DatabasePeers.OthersOf(state, service).IsEmpty;

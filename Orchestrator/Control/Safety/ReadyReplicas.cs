@@ -20,7 +20,7 @@ internal sealed class ReadyReplicas
             slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
             if (!serves(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
-                IsInterruptedByVolumeOperation |= isDesired && VolumeLocks.Interrupts(state, task);
+                IsInterruptedByVolumeOperation |= isDesired && VolumeLocks.IsStoppedByLock(state, task);
             else if (!_ready.TryAdd(task.SlotKey, [task]))
                 _ready[task.SlotKey].Add(task);
         }

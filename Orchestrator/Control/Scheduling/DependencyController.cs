@@ -17,8 +17,8 @@ public sealed class DependencyController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var state = change.Snapshot;
-        if (state.Sharers.IsEmpty || change.Keys is not { } keys)
-            return state.Sharers.Keys;
+        if (state.DependentTasks.IsEmpty || change.Keys is not { } keys)
+            return state.DependentTasks.Keys;
         return keys.Where(key => key.Table == Table.Tasks).SelectMany(key => KeysOf(key.Key, state)).Distinct();
     }
 
@@ -27,7 +27,7 @@ public sealed class DependencyController : IController
         var state = context.State;
         var shared = state.Tasks.GetValueOrDefault(key);
         var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
-        var evictions = state.SharersOf(new TaskId(key)).Values
+        var evictions = state.DependentTasksOf(new TaskId(key)).Values
             .Where(dependent => SharedTasks.IsStaying(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
             .Select(dependent => Change.Update(permit.Evict(dependent, ReasonOf(dependent, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
@@ -41,7 +41,7 @@ public sealed class DependencyController : IController
         var task = state.Tasks.GetValueOrDefault(key);
         foreach (var shared in task?.Grant?.Shared ?? [])
             yield return shared.TaskId.Value;
-        if (state.SharersOf(new TaskId(key)).Count > 0)
+        if (state.DependentTasksOf(new TaskId(key)).Count > 0)
             yield return key;
     }
 

@@ -35,7 +35,7 @@ internal sealed class RetainedResources
         if (task is not { NodeId: null, Run: 0, Restart: { } restart } // a job's task has Run > 0
             || state.Task(restart.Replaces) is not { NodeId: not null, Desired: TaskState.Shutdown } old)
             return null;
-        foreach (var stopped in AvailabilityGate.WithOwners(state, old))
+        foreach (var stopped in AvailabilityGate.WithDependencies(state, old))
         {
             var nextRevision =
                 stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
@@ -108,7 +108,7 @@ internal sealed class RetainedResources
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
-        && AvailabilityGate.WithOwners(_state, task).SelectMany(related => VolumeMounts.Of(_state, related))
+        && AvailabilityGate.WithDependencies(_state, task).SelectMany(related => VolumeMounts.Of(_state, related))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
     private void Reserve(ServiceTask task, ServiceTask stopped, NodeId? id)
@@ -119,7 +119,7 @@ internal sealed class RetainedResources
         var retained = new Reservation(task, stopped, node);
         SetReserved(retained, true);
         // Also listed under the services that the task depends on, so that its resources never block their placement.
-        foreach (var related in AvailabilityGate.WithOwners(_state, stopped))
+        foreach (var related in AvailabilityGate.WithDependencies(_state, stopped))
             if (!_byService.TryAdd(related.ServiceId, [retained]))
                 _byService[related.ServiceId].Add(retained);
     }

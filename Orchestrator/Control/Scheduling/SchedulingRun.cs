@@ -316,7 +316,7 @@ internal sealed class SchedulingRun(
         var group = new GroupNodes(request, _table, _colocation, networks).LoadFromState(state, now);
         foreach (var (_, node) in _colocation.Placed.Of(request.Service))
             group.AddTasks(_table[node].Node.Key, 1);
-        _preemptions.AddClaimsTo(group);
+        _preemptions.AddReservationsTo(group);
         Retained.CountTasksIn(group);
         return group;
     }

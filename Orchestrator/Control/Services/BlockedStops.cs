@@ -42,20 +42,20 @@ public sealed class BlockedStops(StateSnapshot state)
             return StopCause.Update; // the spec of a global service now excludes the task's node
         var (progress, successors) = RolloutOf(service);
         var replacementLacksNode =
-            successors.TryGetValue(progress.SlotOf(task), out var next) && HeldResources.IsUnschedulable(next);
+            successors.TryGetValue(progress.SlotOf(task), out var next) && UpdateDeadlocks.IsUnschedulable(next);
         return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
     }
 
     /// <returns>why the update is blocked; null if any outdated task can still be replaced</returns>
-    public string? ReasonOfUpdate(Service service)
+    public string? ReasonUpdateIsBlocked(Service service)
     {
-        if (GlobalTasks.ReasonToHoldUpdate(state, service) is { } missingNode)
+        if (GlobalTasks.ReasonToBlockUpdate(state, service) is { } missingNode)
             return missingNode;
         string? reason = null;
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete || upToDate.Includes(task) || NodeFitness.IsLost(state, task))
+            if (task.Desired > TaskState.Complete || upToDate.Includes(task) || NodeFitness.IsNodeLost(state, task))
                 continue;
             reason = task.Suspension?.Reason ?? ReasonOf(task);
             if (reason is null)

@@ -34,7 +34,7 @@ internal static class Failover
     }
 
     private static bool NeedsReplacing(TaskPlan plan, ServiceTask task) =>
-        task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
+        task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsNodeLost(plan.State, task)
         && NodeFitness.MustLeave(plan, task);
 
     /// <summary>A volume's single writer takes over when it starts, because it may write before it is ready.</summary>

@@ -28,7 +28,7 @@ internal static class GlobalTasks
             .Select(task => task.PinnedNode)
             .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Node)).ToHashSet();
         var isRunning = plan.Active.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
-            && !NodeFitness.IsLost(plan.State, task));
+            && !NodeFitness.IsNodeLost(plan.State, task));
         return !isRunning && finishedNodes.Count > 0
             && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !IsEligible(node, spec));
     }
@@ -81,7 +81,7 @@ internal static class GlobalTasks
 
     /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
     /// <returns>why the update cannot proceed; null if it can</returns>
-    public static string? ReasonToHoldUpdate(StateSnapshot state, Service service)
+    public static string? ReasonToBlockUpdate(StateSnapshot state, Service service)
     {
         if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } oldRevision } status })
             return null;

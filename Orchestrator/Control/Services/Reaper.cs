@@ -36,7 +36,7 @@ internal static class Reaper
         var mostUsefulFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in mostUsefulFirst.Skip(limit - active.Count()))
             if (IsHistory(old) && !IsStillNeeded(plan, old, active)
-                && !PeerOutages.IsLastWorkingTask(plan.State, old, slot))
+                && !PeerOutages.IsLastHealthyTask(plan.State, old, slot))
                 plan.Delete(old);
     }
 

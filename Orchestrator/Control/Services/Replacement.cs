@@ -13,7 +13,7 @@ internal static class Replacement
         var successors = progress.Successors();
         foreach (var task in plan.Active)
         {
-            var hasSuccessor = progress.IsLeaving(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
+            var hasSuccessor = progress.MustBeReplaced(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.RestartsDuringRetry(task, next);
             if (task.Status.State.IsTerminal())
             {
@@ -30,7 +30,7 @@ internal static class Replacement
             }
             else if (NodeFitness.MustLeave(plan, task))
             {
-                var cause = NodeFitness.IsLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
+                var cause = NodeFitness.IsNodeLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
                 if (plan.TryStop(task, cause) && !hasSuccessor)
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now));
             }

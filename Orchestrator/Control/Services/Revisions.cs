@@ -19,7 +19,7 @@ public static class Revisions
 {
     public const string InProgress = "update in progress";
 
-    public const string RollbackRequested = ReleasedTexts.RollbackRequested;
+    public const string RollbackRequested = LegacyMessages.RollbackRequested;
 
     private const int MinKeptRevisions = 10;
 
@@ -150,7 +150,7 @@ public static class Revisions
             RegistryAuth = RegistryAuthFor(spec, service),
             UpdateStatus = InitialStatus(state, service, number, UpdateState.RollbackStarted, message, now, reason),
         };
-        if (!ServiceClaims.TryAllocate(state, wanted, out var allocated, out _))
+        if (!ServiceAllocator.TryAllocate(state, wanted, out var allocated, out _))
             return [];
         return
         [

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Services;
 /// Replaces running tasks that have an outdated template or must move to another node. A slot is one replica, and
 /// briefly has two tasks. The old task stops only after its successor is prepared (Docker's task state Ready), so a
 /// failed image pull stops no task. The update's parallelism limits how many slots are replaced at once. Each stop
-/// needs the approval of the availability gate, which enforces disruption budgets. See <see cref="SlotPhase"/>.
+/// needs the approval of the availability gate, which enforces disruption budgets. See <see cref="ReplacementPhase"/>.
 /// </summary>
 internal static class RollingUpdate
 {
@@ -24,7 +24,7 @@ internal static class RollingUpdate
 
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
-        var slots = LeavingSlot.Classify(plan, progress);
+        var slots = TaskReplacement.Classify(plan, progress);
         if (slots.Length == 0)
             return;
         var allowance = UpdateAllowance.Of(plan, progress, slots);
@@ -32,49 +32,49 @@ internal static class RollingUpdate
         var futureGate = new Lazy<AvailabilityGate>(() => GateAfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
         {
-            var needsSuccessor = slot.Phase is SlotPhase.Idle or SlotPhase.NeedsRepair or SlotPhase.NeedsSuccessor;
+            var needsSuccessor = slot.Phase is ReplacementPhase.Idle or ReplacementPhase.NeedsRepair or ReplacementPhase.NeedsSuccessor;
             if (!needsSuccessor)
                 AdvanceReplacement(plan, progress, slot, replacedSlots);
             else if (!replacedSlots.Contains(slot.Key) && allowance.Allows(slot) && WouldAdmitStop(slot))
             {
                 CreateSuccessor(plan, progress, slot, replacedSlots);
                 allowance = allowance.After(slot, progress);
-                if (slot.Phase == SlotPhase.Idle) // not running, so stopping it costs no availability
+                if (slot.Phase == ReplacementPhase.Idle) // not running, so stopping it costs no availability
                     plan.TryStop(slot.Old, slot.Cause);
             }
         }
 
         // No successor is created if the gate would reject the old task's stop, since it would only be removed again.
-        bool WouldAdmitStop(LeavingSlot slot) =>
+        bool WouldAdmitStop(TaskReplacement slot) =>
             !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureGate.Value);
     }
 
     /// <summary>Advances a slot whose next step does not count against the update's parallelism.</summary>
     private static void AdvanceReplacement(
-        TaskPlan plan, UpdateProgress progress, LeavingSlot slot, HashSet<TaskSlot> replacedSlots)
+        TaskPlan plan, UpdateProgress progress, TaskReplacement slot, HashSet<TaskSlot> replacedSlots)
     {
         switch (slot.Phase)
         {
-            case SlotPhase.Stranded: // no other node can run the task, so it stops without waiting for a successor
+            case ReplacementPhase.Stranded: // no other node can run the task, so it stops without waiting for a successor
                 if (!TryStopStranded(plan, slot))
                     RemoveUnstarted(plan, slot.Successor);
                 else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))
                     CreateSuccessor(plan, progress, slot, replacedSlots);
                 break;
-            case SlotPhase.AwaitsStandbys: // a database's primary is replaced last
+            case ReplacementPhase.AwaitsStandbys: // a database's primary is replaced last
                 RemoveUnstarted(plan, slot.Successor);
                 break;
-            case SlotPhase.BlocksSuccessor: // the old task has ports or reservations that the successor needs
+            case ReplacementPhase.BlocksSuccessor: // the old task has ports or reservations that the successor needs
                 StopForSuccessor(plan, progress, slot);
                 break;
-            case SlotPhase.HandsOver:
+            case ReplacementPhase.HandsOver:
                 HandOver(plan, progress, slot);
                 break;
         }
     }
 
     private static void CreateSuccessor(
-        TaskPlan plan, UpdateProgress progress, LeavingSlot slot, HashSet<TaskSlot> replacedSlots)
+        TaskPlan plan, UpdateProgress progress, TaskReplacement slot, HashSet<TaskSlot> replacedSlots)
     {
         var restartRecord = slot.Cause == StopCause.Update
             ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
@@ -115,17 +115,17 @@ internal static class RollingUpdate
     }
 
     /// <summary>A disruption budget of 0 keeps a task with local data during a drain, but not in an update.</summary>
-    private static bool TryStopStranded(TaskPlan plan, LeavingSlot slot) => slot.IsDrainedWithData(plan)
+    private static bool TryStopStranded(TaskPlan plan, TaskReplacement slot) => slot.IsDrainedWithData(plan)
         ? !NodeFitness.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
         : TryStop(plan, slot);
 
     /// <summary>A stop for an unmet constraint stores its reason in the task. Other causes already have one.</summary>
-    private static bool TryStop(TaskPlan plan, LeavingSlot slot) => slot.Cause == StopCause.Constraints
+    private static bool TryStop(TaskPlan plan, TaskReplacement slot) => slot.Cause == StopCause.Constraints
         ? plan.TryEvict(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
 
     /// <summary>Stops the old task as soon as the update order and the successor's state allow it.</summary>
-    private static void HandOver(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
+    private static void HandOver(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
         var (old, successor) = (slot.Old, slot.Successor!);
         // The old task keeps serving beside a canary, and beside a successor that may still fail.
@@ -140,12 +140,12 @@ internal static class RollingUpdate
     }
 
     /// <summary>The order is stop-first, and the successor can start as soon as the old task has stopped.</summary>
-    private static bool MayStopFirst(TaskPlan plan, UpdateProgress progress, LeavingSlot slot) =>
+    private static bool MayStopFirst(TaskPlan plan, UpdateProgress progress, TaskReplacement slot) =>
         progress.StopsFirst(slot.Old) && plan.WaitReason is null && IsPrepared(slot.Successor!)
         && !AwaitsOtherWriter(plan, progress, slot);
 
     /// <summary>The old task stays while a removed service's task still writes to the successor's volume.</summary>
-    private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
+    private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
         if (!progress.IsSingleWriter(slot.Successor!) || !slot.Old.Status.IsServing)
             return false;
@@ -157,7 +157,7 @@ internal static class RollingUpdate
         return true;
     }
 
-    private static void StopForSuccessor(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
+    private static void StopForSuccessor(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
         if (!TryStop(plan, slot) && progress.StopsFirst(slot.Old))
             RemoveUnstarted(plan, slot.Successor);
@@ -172,7 +172,7 @@ internal static class RollingUpdate
     }
 
     /// <summary>The availability gate as it will be once the successors being prepared have taken over.</summary>
-    private static AvailabilityGate GateAfterHandovers(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    private static AvailabilityGate GateAfterHandovers(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
     {
         var gate = plan.NewGate();
         gate.CountAsStopped(
@@ -200,13 +200,13 @@ internal static class RollingUpdate
     public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
-        && (!NodeFitness.IsLost(state, task) || NodeFitness.MayStillRun(state, task));
+        && (!NodeFitness.IsNodeLost(state, task) || NodeFitness.MayStillRun(state, task));
 
     /// <summary>The update order is stop-first, so the task will stop once its successor is prepared.</summary>
     /// <remarks>False for an unstarted task that is alone in its slot, as after a restart during a canary update. That
     /// task would otherwise wait for itself.</remarks>
     private static bool WillStopFirst(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
-        task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()
+        task.Desired <= TaskState.Complete && progress.MustBeReplaced(task) && !task.Status.State.IsTerminal()
         && progress.StopsFirst(task)
         && (task.MayStart || plan.Active.Any(other => other.SlotKey == task.SlotKey && other.Id != task.Id));
 }

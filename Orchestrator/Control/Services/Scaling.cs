@@ -59,7 +59,7 @@ internal static class Scaling
     public static void StopDuplicates(TaskPlan plan, UpdateProgress progress)
     {
         foreach (var slot in plan.Active
-            .GroupBy(task => (progress.SlotOf(task), progress.IsLeaving(task)))
+            .GroupBy(task => (progress.SlotOf(task), progress.MustBeReplaced(task)))
             .Where(slot => slot.Count() > 1))
             KeepOne(plan, progress, slot);
     }
@@ -110,7 +110,7 @@ internal static class Scaling
         if (primary is null || plan.State.ReplicasOf(plan.State.Service(primary.ServiceId)!) == 0)
             return null;
         var hasSuccessor = plan.Active.Any(task =>
-            !slots.Contains(task.Slot) && task.Status.IsServing && !NodeFitness.IsLost(plan.State, task));
+            !slots.Contains(task.Slot) && task.Status.IsServing && !NodeFitness.IsNodeLost(plan.State, task));
         return slots.Count > 1 || IsRemoving(plan) || !hasSuccessor ? primary : null;
     }
 

@@ -55,7 +55,7 @@ public static class StartGate
     private static string? ReasonToDelayRestart(StateSnapshot state, Service service)
     {
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
-            || state.TasksOf(service.Id).Values.Any(task => task.Status.IsServing && !NodeFitness.IsLost(state, task)))
+            || state.TasksOf(service.Id).Values.Any(task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task)))
             return null;
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {
@@ -77,7 +77,7 @@ public static class StartGate
             return false;
         if (task.Status.State.IsTerminal())
             return !Restarts.IsFinal(state, task);
-        return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
+        return !NodeFitness.IsNodeLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
     }
 
     /// <summary>Always false for jobs and migrations, which wait for their dependencies before every run. A running
@@ -126,7 +126,7 @@ public static class StartGate
     private static IEnumerable<ServiceTask> ReliableTasks(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
-            && (task.Status.State.IsTerminal() || !NodeFitness.IsLost(state, task)));
+            && (task.Status.State.IsTerminal() || !NodeFitness.IsNodeLost(state, task)));
         // A migration must not start against a database that is about to stop.
         var isUpdating = service.UpdateStatus is { IsInProgress: true } && !UpdateGate.IsBlocked(state, service);
         return isUpdating ? tasks.Where(new UpToDate(state, service).Includes) : tasks;

@@ -35,7 +35,7 @@ public static class TemplateIdentity
     {
         if (state.Service(id) is not { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
             || state.Revision(id, stored.TemplateRevision) is not { Spec: var spec } current
-            || !GatewayOptions.ChangesNetworks(spec))
+            || !GatewayOptions.JoinsIngressOnlyForDomain(spec))
             return null;
         var withoutDomains = spec with { Labels = spec.Labels.Remove(GatewayOptions.Domains.Label) };
         return Canonical(withoutDomains).AsSpan().SequenceEqual(wanted) ? current : null;
@@ -78,7 +78,7 @@ public static class TemplateIdentity
         var labels = StringMap.Empty.AddRange(ExclusiveServices.RequestedLabels(spec).Where(label =>
             ServiceOptions.Find(label.Key) is { ReplacesTasks: true } option && option.IsActive(label.Value)));
         // The domain label matters only if it is why the tasks are on the ingress network. Its value is ignored.
-        return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
+        return GatewayOptions.JoinsIngressOnlyForDomain(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }
 
     /// <summary>Pinning the version of a secret or config does not change the tasks.</summary>

@@ -50,7 +50,7 @@ public static class UpdateGate
     private static UpdateStatus? WithStopDelayReason(StateSnapshot state, Service service)
     {
         if (service.UpdateStatus is not { IsInProgress: true } status
-            || new BlockedStops(state).ReasonOfUpdate(service) is not { } reason)
+            || new BlockedStops(state).ReasonUpdateIsBlocked(service) is not { } reason)
             return service.UpdateStatus;
         var wait = $"waits for a task that cannot stop yet: {reason}";
         // Clients of version 0.4 recognize a held update by the words "update waits for".

@@ -64,7 +64,7 @@ internal sealed class UpdateProgress
         var isRollback = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
         Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
         if (Policy.FailureAction != FailureAction.Continue)
-            _noNodeReason = GlobalTasks.ReasonToHoldUpdate(plan.State, service);
+            _noNodeReason = GlobalTasks.ReasonToBlockUpdate(plan.State, service);
         _isBlocked = _noNodeReason is not null || UpdateGate.IsBlocked(plan.State, service);
         _fallbacks = FallbackTasks.Of(plan, service, Parallelism);
         if (_startedAt is { } startedAt && RolloutRetries.AppliesTo(service))
@@ -90,9 +90,9 @@ internal sealed class UpdateProgress
     private bool HasNewTemplate(ServiceTask task) => task.Revision == _service.TemplateRevision;
 
     /// <summary>Whether the task must be replaced, either with the new template or on another node.</summary>
-    public bool IsLeaving(ServiceTask task) => CauseOf(task) is not null;
+    public bool MustBeReplaced(ServiceTask task) => CauseOf(task) is not null;
 
-    /// <returns>null unless the task <see cref="IsLeaving"/></returns>
+    /// <returns>null unless the task <see cref="MustBeReplaced"/></returns>
     public StopCause? CauseOf(ServiceTask task)
     {
         if (IsOutdated(task))
@@ -142,7 +142,7 @@ internal sealed class UpdateProgress
     {
         if (_canaries is null || !_canaries.Contains(task.SlotKey))
             return _hasAllCanaries; // false without an analysis
-        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(HeldResources.IsUnschedulable);
+        return CanRunBesideCanary(task) && !_canaries[task.SlotKey].All(UpdateDeadlocks.IsUnschedulable);
     }
 
     /// <summary>The new task of each slot, which replaces the old one. The key is <see cref="SlotOf"/>.</summary>
@@ -150,7 +150,7 @@ internal sealed class UpdateProgress
     {
         var successors = new Dictionary<TaskSlot, ServiceTask>();
         foreach (var task in _plan.Active)
-            if (!IsLeaving(task))
+            if (!MustBeReplaced(task))
                 successors.TryAdd(SlotOf(task), task);
         return successors;
     }
@@ -246,13 +246,13 @@ internal sealed class UpdateProgress
         IsOutdated(oldTask) ? _service.TemplateRevision : TemplateFor(oldTask);
 
     /// <summary>Whether the task waits for lower slots, as in a StatefulSet. The update must not wait for it.</summary>
-    public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
+    public bool AwaitsOrderedStart(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
     /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
     public bool IsUpdating(ServiceTask task)
     {
         if (!HasNewTemplate(task) || FailureAt(task) is not null
-            || Restarts.IsFinal(_plan.State, task) || AwaitsTurn(task))
+            || Restarts.IsFinal(_plan.State, task) || AwaitsOrderedStart(task))
             return false; // waiting for this slot would not advance the update
         var isStarting = !task.Status.IsServing || _retries?.MustStabilize(task) == true;
         return isStarting || _fallbacks?.AllowsNextSlot(task.SlotKey) == false || IsInUpdateDelay(task);
@@ -356,7 +356,7 @@ internal sealed class UpdateProgress
 
     /// <summary>Whether the new task is unschedulable, and the old task that it replaces has ended. The replica then
     /// stays down unless the update is marked as failed, which restores the old template.</summary>
-    private bool HasLostReplica(ServiceTask task) => HeldResources.IsUnschedulable(task)
+    private bool HasLostReplica(ServiceTask task) => UpdateDeadlocks.IsUnschedulable(task)
         && _upToDate.Includes(task) && task.Restart is { } restart
         && _plan.Find(restart.Replaces) is { RunningSince: not null } old && old.Status.State.IsTerminal()
         && !_upToDate.Includes(old);

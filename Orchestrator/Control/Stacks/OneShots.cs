@@ -135,7 +135,7 @@ public static class OneShots
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 
     private static bool MayRun(StateSnapshot state, ServiceTask task) =>
-        task.MayStart && IsUnfinished(task) && !NodeFitness.IsLost(state, task);
+        task.MayStart && IsUnfinished(task) && !NodeFitness.IsNodeLost(state, task);
 
     private static bool IsUnfinished(ServiceTask task) =>
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal();

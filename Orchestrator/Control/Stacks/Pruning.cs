@@ -55,7 +55,7 @@ public static class Pruning
         foreach (var service in deployment.Services.Select(state.ServiceNamed).OfType<Service>())
         {
             ServiceTask[] unplaced = [.. state.TasksOf(service.Id).Values
-                .Where(task => task.Desired <= TaskState.Complete && HeldResources.IsUnschedulable(task))];
+                .Where(task => task.Desired <= TaskState.Complete && UpdateDeadlocks.IsUnschedulable(task))];
             if (unplaced.Length == 0 || BlockersOf(context, unplaced, pruned) is not { } blockers)
                 continue;
             return WouldInterruptJobOrRestore(state, revision)
@@ -79,7 +79,7 @@ public static class Pruning
         return blockers;
 
         // Tasks that are stopping release their resources without a further removal.
-        bool FitsWithout(List<Service> removed) => HeldResources.Placeable(
+        bool FitsWithout(List<Service> removed) => UpdateDeadlocks.Placeable(
             state.Unscoped, context.Now, unplaced, removed.SelectMany(service => state.TasksOf(service.Id).Values)
                 .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
     }
@@ -126,7 +126,7 @@ public static class Pruning
         var pruned = PendingRemovals(state, revision).OfType<Service>().ToList();
         return pruned.Count > 0 && (OneShots.RunningIn(state, revision.Stack).Count > 0
             || pruned.SelectMany(service => state.TasksOf(service.Id).Values)
-                .Any(task => VolumeLocks.RestoredBy(state, task) is not null));
+                .Any(task => VolumeLocks.DumpTargetOf(state, task) is not null));
     }
 
     private static IEnumerable<Change> Remove(ReconcileContext context, List<Service> services) =>

@@ -48,7 +48,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     [
         .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && task.Run == (service.Job?.LastRun ?? 0)
-            && !(service.Spec.Mode.IsPerNode && NodeFitness.IsLost(_state, task))),
+            && !(service.Spec.Mode.IsPerNode && NodeFitness.IsNodeLost(_state, task))),
     ];
 
     public RolloutStatus Decide()
@@ -119,7 +119,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     /// <summary>A task must be serving, or complete with no restart due. A migration task must be complete.</summary>
     private bool IsReadyOrDone(ServiceTask task) => task.Status.State == TaskState.Complete
         ? Restarts.IsFinal(_state, task)
-        : task.Status.IsServing && !NodeFitness.IsLost(_state, task) && !OneShots.IsMigration(_state, service);
+        : task.Status.IsServing && !NodeFitness.IsNodeLost(_state, task) && !OneShots.IsMigration(_state, service);
 
     /// <summary>The task was restarted or replaced after a crash in this deployment, or after repeated ones.</summary>
     private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0

@@ -97,7 +97,7 @@ public static class Claim
             yield return OnPrimaries(address.Network) + service.Key;
         foreach (var port in service.IngressPorts)
             yield return Port(port);
-        foreach (var claim in RouteIndex.ClaimsOf(service).Concat(RouteClaims.Of(service)))
+        foreach (var claim in RouteIndex.IndexKeysOf(service).Concat(RouteClaims.Of(service)))
             yield return claim;
         foreach (var claim in FeatureIndex.IndexKeysOf(service))
             yield return claim;

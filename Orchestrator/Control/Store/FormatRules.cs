@@ -89,9 +89,9 @@ public static class FormatRules
     {
         { CopiesFiles: true } or { UsesScratchService: true } or { FailedIn: not null } => Formats.Version05,
         { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => Formats.Version05,
-        { Replica: not null } or { LoadsNewCopy: true } => Formats.DataSafety,
+        { Replica: not null } or { LoadsIntoNewVolume: true } => Formats.DataSafety,
         { Settings: { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
-        { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => Formats.DataSafety,
+        { Group.Length: > 0 } or { AcceptsData: true } or { SkipsSiblingVolumes: true } => Formats.DataSafety,
         { ForbiddenVolumes.IsEmpty: false } or { IsOnNetworkStorage: true } => Formats.DataSafety,
         _ => Formats.Pods,
     };

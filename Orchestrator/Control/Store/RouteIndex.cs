@@ -43,7 +43,7 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
     public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
 
     /// <summary>The service's keys in the index: those of its fixed TCP ports and of its routes.</summary>
-    public static IEnumerable<string> ClaimsOf(Service service)
+    public static IEnumerable<string> IndexKeysOf(Service service)
     {
         if (service.Spec.Endpoint is not null)
             foreach (var claim in GatewayPorts.ClaimsOf(service))

@@ -130,7 +130,7 @@ internal sealed class StateBuilder
         ByService = _contents.ToImmutable(),
         ByNode = _tasks.ByNode,
         Unplaced = _tasks.Unplaced,
-        Sharers = _tasks.Sharers,
+        DependentTasks = _tasks.DependentTasks,
         Usage = _tasks.Usage,
         Reservations = _tasks.Reservations,
     };

@@ -94,8 +94,8 @@ public sealed class StateSnapshot
     /// <summary>Tasks that wait for the scheduler, by <see cref="UnplacedKey"/>.</summary>
     internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
 
-    /// <summary>By task ID; see <see cref="SharersOf"/>.</summary>
-    public SortedMap<TaskMap> Sharers { get; internal init; } = SortedMap<TaskMap>.Empty;
+    /// <summary>By task ID; see <see cref="DependentTasksOf"/>.</summary>
+    public SortedMap<TaskMap> DependentTasks { get; internal init; } = SortedMap<TaskMap>.Empty;
 
     internal SortedMap<NodeUsage> Usage { get; init; } = SortedMap<NodeUsage>.Empty;
 
@@ -209,7 +209,7 @@ public sealed class StateSnapshot
         Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values;
 
     /// <summary>The tasks that share this task's network or volumes, and still hold resources on their node.</summary>
-    public TaskMap SharersOf(TaskId task) => Sharers.GetValueOrDefault(task.Value, TaskMap.Empty);
+    public TaskMap DependentTasksOf(TaskId task) => DependentTasks.GetValueOrDefault(task.Value, TaskMap.Empty);
 
     /// <summary>Unassigned, unfinished tasks that are desired to run. A service's tasks are adjacent.</summary>
     public IEnumerable<ServiceTask> UnplacedTasks => Visible(Unplaced).Values;

@@ -10,7 +10,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
     private readonly SortedMapBuilder<ServiceTask> _unplaced = state.Unplaced.ToBuilder();
     private readonly GroupedMapBuilder<ServiceTask> _byNode = new(state.ByNode);
-    private readonly GroupedMapBuilder<ServiceTask> _sharers = new(state.Sharers);
+    private readonly GroupedMapBuilder<ServiceTask> _dependents = new(state.DependentTasks);
     private readonly Dictionary<string, NodeUsage> _usage = new(StringComparer.Ordinal);
     private readonly ReservationTable _reservations = new(state.Reservations);
 
@@ -21,7 +21,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
     public SortedMap<SortedMap<ServiceTask>> ByNode => _byNode.ToImmutable();
 
     /// <summary>By task ID: the tasks that share its network or volumes, as with <c>--volumes-from</c>.</summary>
-    public SortedMap<SortedMap<ServiceTask>> Sharers => _sharers.ToImmutable();
+    public SortedMap<SortedMap<ServiceTask>> DependentTasks => _dependents.ToImmutable();
 
     public SortedMap<NodeUsage> Usage
     {
@@ -63,7 +63,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
             _unplaced.Remove(StateSnapshot.UnplacedKey(task));
         if (HasFailed(task))
             content.Failed[task.Key] = task;
-        PutSharer(old, task);
+        PutDependent(old, task);
     }
 
     public bool Remove(ServiceTask task)
@@ -78,7 +78,7 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
             _unplaced.Remove(StateSnapshot.UnplacedKey(task));
         if (task.NodeId is { } node)
             _byNode.Open(node.Value).Remove(task.Key);
-        RemoveSharer(task);
+        RemoveDependent(task);
         return _all.Remove(task.Key);
     }
 
@@ -91,20 +91,20 @@ public sealed class TaskTable(StateSnapshot state, ServiceContents contents)
         usage = (usage ?? state.UsageOf(container.NodeId)).With(container, sign);
     }
 
-    private void PutSharer(ServiceTask? old, ServiceTask task)
+    private void PutDependent(ServiceTask? old, ServiceTask task)
     {
         if (!ReferenceEquals(old?.Grant, task.Grant) || !OccupiesNode(task))
-            RemoveSharer(old);
+            RemoveDependent(old);
         if (task.Grant is { Shared.IsEmpty: false } grant && OccupiesNode(task))
             foreach (var shared in grant.Shared)
-                _sharers.Open(shared.TaskId.Value)[task.Key] = task;
+                _dependents.Open(shared.TaskId.Value)[task.Key] = task;
     }
 
-    private void RemoveSharer(ServiceTask? task)
+    private void RemoveDependent(ServiceTask? task)
     {
         if (task?.Grant is { Shared.IsEmpty: false } grant)
             foreach (var shared in grant.Shared)
-                _sharers.Open(shared.TaskId.Value).Remove(task.Key);
+                _dependents.Open(shared.TaskId.Value).Remove(task.Key);
     }
 
     public static bool IsUnplaced(ServiceTask task) =>

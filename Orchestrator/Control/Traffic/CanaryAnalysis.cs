@@ -52,7 +52,7 @@ public static class CanaryAnalysis
         {
             case CanaryStep.Promote:
                 return SetStatus(Revisions.Promoted(status)
-                    .WithMessage(ReleasedTexts.CanaryPromoted + text, UpdateReason.CanaryPromoted));
+                    .WithMessage(LegacyMessages.CanaryPromoted + text, UpdateReason.CanaryPromoted));
             case CanaryStep.RollBack when
                 Revisions.RollBack(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } rollback:
                 return rollback;
@@ -61,8 +61,8 @@ public static class CanaryAnalysis
                     + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}");
                 return SetStatus(paused with { State = UpdateState.Paused, HasFailed = true });
             default:
-                var waiting = status.WithMessage(ReleasedTexts.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
-                var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : ReleasedTexts.WaitOf(status);
+                var waiting = status.WithMessage(LegacyMessages.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
+                var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : LegacyMessages.WaitOf(status);
                 var needsWrite = reason != lastWait
                     || (waiting.Message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
                 return needsWrite ? SetStatus(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];

@@ -22,7 +22,7 @@ public static class CurrentCopies
         var copies = CopiesOf(state, name).ToArray();
         var resolved = new ResolvedVolume { Name = name, EngineName = name };
         // After a cluster restore, the state may lack copies until the nodes have reported their volumes.
-        if (PendingReports.IsAwaited(state.Node(node)))
+        if (PendingReports.IsReportPending(state.Node(node)))
             return resolved with { Refusal = PendingReports.WaitMessage(state.Node(node)!) };
         var restoreWait = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
         if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)

@@ -70,7 +70,7 @@ public static class DumpLoads
 
     /// <summary>Whether the task's host ports are unpublished while it is isolated. This is possible only for a
     /// container, because a task that runs as a host process binds its ports itself.</summary>
-    public static bool HasWithheldPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
+    public static bool HasUnpublishedHostPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
         && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
@@ -112,7 +112,7 @@ public static class DumpLoads
             yield return Change.Require(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
-            yield return Change.Update(HasWithheldPorts(state, task)
+            yield return Change.Update(HasUnpublishedHostPorts(state, task)
                 ? permit.Evict(task, $"volume {loaded.DisplayName} is restored")
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }

@@ -35,7 +35,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (pin is null || service.AllowsFailover || service.NeedsSeveralNodes)
             return [];
         pin = pin with { Paths = service.Paths.RemoveAll(path => !pin.Overlaps(path.Source)) };
-        return PlacementRecords.Changes(state, [PlacementRecords.RowOf(state, spec, now) with { Pin = pin }], now);
+        return PlacementRecords.Changes(state, [PlacementRecords.RecordOf(state, spec, now) with { Pin = pin }], now);
     }
 
     public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> services)
@@ -186,7 +186,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     {
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));
-        return writes && PlacementRecords.RowOf(state, spec, now) is { Pin: not { IsConfirmed: true } } record
+        return writes && PlacementRecords.RecordOf(state, spec, now) is { Pin: not { IsConfirmed: true } } record
             ? record.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
             : [];
     }
@@ -194,5 +194,5 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
 
     private void RecordPin(ServicePaths service, HostPathPin pin) =>
-        _records[service.Key] = PlacementRecords.RowOf(state, service.Spec, now) with { Pin = pin };
+        _records[service.Key] = PlacementRecords.RecordOf(state, service.Spec, now) with { Pin = pin };
 }

@@ -56,7 +56,7 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
         let servicePaths = new ServicePaths(
             service.Spec, HostPathPins.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
         where servicePaths is { Paths.IsEmpty: false, AllowsFailover: false, NeedsSeveralNodes: false }
-        select PlacementRecords.RowOf(state, service.Spec, now) with
+        select PlacementRecords.RecordOf(state, service.Spec, now) with
         {
             Pin = new HostPathPin { NodeId = node.Id, Paths = servicePaths.Paths },
         };

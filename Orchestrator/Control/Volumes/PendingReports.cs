@@ -31,7 +31,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
             .Select(change => change.Value).OfType<Volume>().Select(copy => copy.Name),
     ];
 
-    public static bool IsAwaited(Node? node) => node is { IsDown: false, Description.Volumes.IsFromBackup: true };
+    public static bool IsReportPending(Node? node) => node is { IsDown: false, Description.Volumes.IsFromBackup: true };
 
     public static bool LacksReport(Node node) => node.Description.Volumes is { IsFromBackup: true };
 

@@ -13,7 +13,7 @@ public static class PlacementRecords
     public const int MaxSlots = 100;
 
     /// <summary>The table may have this many more records than there are services.</summary>
-    public const int MaxRowsOfRemovedServices = 1000;
+    public const int MaxRemovedServiceRecords = 1000;
 
     /// <summary>The oldest records are deleted first, so an unchanged record is rewritten after this time.</summary>
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
@@ -33,7 +33,7 @@ public static class PlacementRecords
         return changed is null ? [] : Changes(state, changed.Values, now);
     }
 
-    public static PlacementRecord RowOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
+    public static PlacementRecord RecordOf(StateSnapshot state, ServiceSpec spec, DateTimeOffset now) =>
         state.Placements.GetValueOrDefault(HostPathPins.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = HostPathPins.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
@@ -47,7 +47,7 @@ public static class PlacementRecords
         StateSnapshot state, ServiceTask task, SortedDictionary<string, PlacementRecord> changed, DateTimeOffset now)
     {
         var spec = state.SpecOf(task);
-        var record = changed.GetValueOrDefault(HostPathPins.KeyOf(spec)) ?? RowOf(state, spec, now);
+        var record = changed.GetValueOrDefault(HostPathPins.KeyOf(spec)) ?? RecordOf(state, spec, now);
         var nodes = record.Nodes.AddRange(Enumerable.Repeat("", Math.Max(0, task.Slot - record.Nodes.Length)));
         var shouldRun = task.Desired <= TaskState.Complete; // neither Shutdown nor Remove
         var isRunningOrComplete = task.Status.State is TaskState.Running or TaskState.Complete;
@@ -61,7 +61,7 @@ public static class PlacementRecords
         StateSnapshot state, IReadOnlyCollection<PlacementRecord> records, DateTimeOffset now)
     {
         state = state.Unscoped;
-        var excess = state.Placements.Count - state.Services.Count - MaxRowsOfRemovedServices;
+        var excess = state.Placements.Count - state.Services.Count - MaxRemovedServiceRecords;
         foreach (var record in records)
             if (state.Placements.GetValueOrDefault(record.Key) is not { } stored)
             {

@@ -78,7 +78,7 @@ public static class Suspensions
 
     /// <summary>The task, and the tasks that share its network or volumes and would lose them if it stopped.</summary>
     private static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, ServiceTask task) =>
-        state.SharersOf(task.Id).Values.Where(dependent => CanSuspend(state, dependent))
+        state.DependentTasksOf(task.Id).Values.Where(dependent => CanSuspend(state, dependent))
             .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);
 
     private static bool CanSuspend(StateSnapshot state, ServiceTask task) =>

@@ -121,7 +121,7 @@ public sealed class VolumeController : IController
     private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeDraft draft, Volume volume)
     {
         if (volume is not { IsStale: true, Lock: null, Removal.Length: 0 }
-            || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node))
+            || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsReportPending(node))
             return false;
         var users = new VolumeUsers(state);
         return users.IsMissing(volume) && node.Description.Volumes?.Find(volume.EngineName) is null

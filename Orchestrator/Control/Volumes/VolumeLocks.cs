@@ -27,12 +27,12 @@ public static class VolumeLocks
 
     /// <summary>The copy into which this task, or a task that shares its network or volumes, is loading a database
     /// dump; null if there is none. Stopping the task would leave the database partly restored.</summary>
-    public static Volume? RestoredBy(StateSnapshot state, ServiceTask task)
+    public static Volume? DumpTargetOf(StateSnapshot state, ServiceTask task)
     {
         if (state.Volumes.IsEmpty || task.NodeId is not { } node)
             return null;
-        foreach (var dependent in state.SharersOf(task.Id).Values)
-            if (RestoredBy(state, dependent) is { } copy)
+        foreach (var dependent in state.DependentTasksOf(task.Id).Values)
+            if (DumpTargetOf(state, dependent) is { } copy)
                 return copy;
         if (task.Status.State != TaskState.Running || !state.SpecOf(task).Template.HasMounts()
             || state.Node(node) is not { IsDown: false })
@@ -69,7 +69,7 @@ public static class VolumeLocks
     }
 
     /// <summary>Whether the replica is unavailable because a lock has stopped this task or its predecessor.</summary>
-    public static bool Interrupts(StateSnapshot state, ServiceTask task) => EvictedByLock(task)
+    public static bool IsStoppedByLock(StateSnapshot state, ServiceTask task) => EvictedByLock(task)
         || task is { Suspension: not null } or { Status: { Suspension: not null, IsServing: false } }
         || IsStartingAfterLock(state, task);
 

@@ -55,7 +55,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     /// <inheritdoc cref="RefusalFor(Volume)"/>
     public string? RefusalFor(Node node, string engineName)
     {
-        if (PendingReports.IsAwaited(node))
+        if (PendingReports.IsReportPending(node))
             return PendingReports.WaitMessage(node);
         var stored = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
         var isActiveOrLocked = stored is { IsActive: true } or { Lock: not null };
@@ -92,7 +92,7 @@ public sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSp
     private IEnumerable<Volume> CopiesOf(string name) => state.Volumes.StartingWith($"{name}/").Select(r => r.Value);
 
     private bool IsUnavailable(Volume copy) =>
-        state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
+        state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsReportPending(node)
         || Users.IsMissing(copy);
 
     /// <summary>The slots whose data is needed. A service that is scaled to 0 needs all slots that have data.</summary>

@@ -27,7 +27,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
             .Where(copy => IsSelected(copy, onlyStale, incomplete)).ToArray();
         if (_draft.CopiesOf(name).Count == 0)
-            throw VolumeRefusals.NotFound(name);
+            throw VolumeErrors.NotFound(name);
         if (copies.Length == 0)
             throw StorageException.Missing($"volume {_displayName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
@@ -48,13 +48,13 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <summary>Makes the next task start on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
-        VolumeRefusals.RequireUnlocked(_draft.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(_draft.CopiesOf(name));
         // A volume that was created by hand has no record yet, but tasks wait for it too, so record it as stale.
         if (_draft.CopiesOf(name).Count == 0)
             foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
                 _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
         if (_draft.CopiesOf(name).Count == 0)
-            throw VolumeRefusals.NotFound(name);
+            throw VolumeErrors.NotFound(name);
         var replaced = CopiesToReplace();
         MarkStale(replaced);
         return [.. _draft.Changes, .. Evictions(replaced)];
@@ -64,7 +64,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <param name="chosen">the Docker name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
-        VolumeRefusals.RequireUnlocked(_draft.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(_draft.CopiesOf(name));
         var target = RequireTarget(node, chosen);
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         // The target pins all tasks, unless the active copies belong to individual replicas.

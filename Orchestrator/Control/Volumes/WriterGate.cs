@@ -38,7 +38,7 @@ public sealed class WriterGate
             return false;
         // A task's node and sources are final only once it is Ready (prepared, but not started) on a live node. It is
         // blocked until then, also because a predecessor's lost node may return in the meantime.
-        var isUnprepared = task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task);
+        var isUnprepared = task.Status.State < TaskState.Ready || NodeFitness.IsNodeLost(_state, task);
         return isUnprepared || PredecessorOf(task, awaited) is not null;
     }
 
@@ -54,7 +54,7 @@ public sealed class WriterGate
     /// <returns>a predecessor whose node is reachable, or may not have fenced it yet; null if there is none</returns>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
-        .FirstOrDefault(old => !NodeFitness.IsLost(_state, old) || NodeFitness.MayStillRun(_state, old));
+        .FirstOrDefault(old => !NodeFitness.IsNodeLost(_state, old) || NodeFitness.MayStillRun(_state, old));
 
     private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task) =>
         from source in SourcesOf(task)
@@ -111,7 +111,7 @@ public sealed class WriterGate
         {
             var source = MountSources.Normalize(Expand(mount.Source, task));
             yield return mount.Type == MountType.Volume ? EngineNames.Of(spec.Namespace, source) : source;
-            if (VolumeDrivers.BoundPath(mount.Volume?.Driver) is { } path)
+            if (VolumeDrivers.BindPathOf(mount.Volume?.Driver) is { } path)
                 yield return MountSources.Normalize(Expand(path, task));
         }
     }

@@ -48,7 +48,7 @@ public sealed record ImageName
     public string PinnedTo(string digest) => $"{Name}:{TagOrDefault}@{digest}";
 
     /// <summary>The name as engines list it: without Docker Hub's host, and without a tag if it has a digest.</summary>
-    public static string Listed(string text)
+    public static string AsListedByEngine(string text)
     {
         if (!TryParse(text, out var image))
             return text;

@@ -178,7 +178,7 @@ public static class GatewayOptions
         ScopedOptions.Rewrite(labels, RouteOptions.ForwardAuth, address => address!.Renamed(rename));
 
     /// <summary>Whether the tasks are on the ingress network only because the service has a domain.</summary>
-    public static bool ChangesNetworks(ServiceSpec spec) =>
+    public static bool JoinsIngressOnlyForDomain(ServiceSpec spec) =>
         spec is { Template.Networks.IsEmpty: true, Namespace.Length: 0 } && Domains.IsSet(spec)
         && spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) != true;
 

@@ -57,7 +57,7 @@ public sealed class Affinity
         if (positive is { Operator: ExpressionOperator.AnyOf, Values: [var only] } && ValuePattern.IsLiteral(only.Text))
             LiteralValue = only.Text;
         _condition = new Condition(positive, value => ValuePattern.Parse(
-            expression, Key == AffinityKey.Image ? value with { Text = ImageName.Listed(value.Text) } : value,
+            expression, Key == AffinityKey.Image ? value with { Text = ImageName.AsListedByEngine(value.Text) } : value,
             ignoresCase: false));
     }
 

@@ -38,7 +38,7 @@ internal static class ManagerDecider
 
     /// <summary>A node that lost its disk rejoins as another member. The old member never returns.</summary>
     private static Member? SupersededMember(ManagerView view) => FirstRemovable(view, view.Membership.Members
-        .Where(member => !view.IsReachable(member) && view.OthersOf(member).Any(view.IsReachable)));
+        .Where(member => !view.IsReachable(member) && view.OtherMembersOfNode(member).Any(view.IsReachable)));
 
     private static Member? FirstRemovable(ManagerView view, IEnumerable<Member> members) =>
         members.FirstOrDefault(member => view.MarginWithout(member) >= 0);
@@ -46,7 +46,7 @@ internal static class ManagerDecider
     /// <summary>A promotion may raise the quorum by one, but the reachable learner adds that vote itself.</summary>
     private static Member? FirstPromotable(ManagerView view) => view.Membership.Members
         .FirstOrDefault(member => !member.Votes && view.IsDesired(member) && view.IsReachable(member)
-            && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
+            && view.CaughtUp.Contains(member.Id) && !view.OtherMembersOfNode(member).Any());
 
     private static string BlockReason(ManagerView view, Member blocked) => view.Membership.Voters() == 1
         ? $"node {blocked.Node} is the last manager and cannot be demoted: promote another node first"
@@ -91,11 +91,11 @@ internal sealed record ManagerView
     public bool IsDesired(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
     public bool IsConverged() =>
-        Membership.Members.All(member => member.Votes && IsDesired(member) && !OthersOf(member).Any())
+        Membership.Members.All(member => member.Votes && IsDesired(member) && !OtherMembersOfNode(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 
     /// <summary>Other members of the same node, which exist after it lost its disk and rejoined.</summary>
-    public IEnumerable<Member> OthersOf(Member member) =>
+    public IEnumerable<Member> OtherMembersOfNode(Member member) =>
         Membership.Members.Where(other => other.Node == member.Node && other.Id != member.Id);
 
     /// <summary>How many more voters may fail once this member is removed; negative means loss of quorum.</summary>

@@ -25,11 +25,11 @@ internal static class BackupProblems
         // A successful restore resolves earlier failures, as does a backup in which the user accepts the current data.
         var unresolved = runs.Reverse()
             .TakeWhile(run => !(run.Phase == BackupPhase.Succeeded && (run.IsRestore || run.AcceptsData)))
-            .Where(run => run.IsFirst) // volumes that are restored together count once
+            .Where(run => run.IsFirstInGroup) // volumes that are restored together count once
             .Where(run => run.FailedIn > BackupPhase.Preparing) // a run that fails in preparation was only rejected
             .ToList();
         // A failed import into the running database has changed its data, so that problem does not expire.
-        var partialImport = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
+        var partialImport = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsIntoNewVolume: false });
         var failed = partialImport ?? unresolved.Find(
             run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreReportPeriod);
         if (failed is null)

@@ -20,7 +20,7 @@ internal static class PlacementProblems
         if (active.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
             return null;
         // The suggested "rebalance SERVICE" would move tasks away from their local data, so skip such services.
-        var hasLocalData = active.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
+        var hasLocalData = active.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));
         if (hasLocalData || MoveObstacle.Of(state, service, withLocalData: true) is not null)
             return null;

@@ -40,7 +40,7 @@ internal sealed class RouteHealth
         [
             .. state.TasksOf(service.Id).Values
                 .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
-                .Where(task => !task.Addresses.IsEmpty && !NodeFitness.IsLost(state, task)),
+                .Where(task => !task.Addresses.IsEmpty && !NodeFitness.IsNodeLost(state, task)),
         ];
         _inferredPorts = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
     }
@@ -153,7 +153,7 @@ internal sealed class RouteHealth
     }
 
     /// <summary>Version 0.2 stored the domain label without moving the tasks to the ingress network.</summary>
-    private bool HasTasksWithoutNetwork() => GatewayOptions.ChangesNetworks(_service.Spec)
+    private bool HasTasksWithoutNetwork() => GatewayOptions.JoinsIngressOnlyForDomain(_service.Spec)
         && _state.TasksOf(_service.Id).Values.Any(task => task.Revision == _service.TemplateRevision
             && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });
 

@@ -55,7 +55,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
         var desired = state.TasksOf(service.Id).Values.Where(task =>
-            task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsLost(state, task)));
+            task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsNodeLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
         // A job has no replicas to keep ready, so only its crash loops are reported.
@@ -84,7 +84,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             stuck is null ? Explain(service) : RemedyOf(service, stuck));
     }
 
-    private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsLost(state, task);
+    private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task);
 
     /// <summary>Whether an unready task is a problem, rather than starting normally or exiting as expected.</summary>
     private bool IsStuck(ServiceTask task)
@@ -93,7 +93,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task))
             return state.Service(task.ServiceId) is { } service
                 && (GatewayOptions.Domains.IsSet(service.Spec) || !service.IngressPorts.IsEmpty);
-        if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
+        if (NodeFitness.IsNodeLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
         // A slow start is expected while a backup, restore or move has locked the task's volume.
         return !WaitsForVolumeOperation(task) && FailsToStart(task);
@@ -115,7 +115,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>The backup, restore or move that the task waits for reports its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
         task.Suspension is not null || task.IsIsolated || VolumeLocks.EvictedByLock(task)
-        || (state.IsUnplaced(task) && VolumeLocks.Interrupts(state, task) && IsAnyVolumeLocked(task));
+        || (state.IsUnplaced(task) && VolumeLocks.IsStoppedByLock(state, task) && IsAnyVolumeLocked(task));
 
     private bool IsAnyVolumeLocked(ServiceTask task) =>
         state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(volume => volume.Lock is not null);
@@ -152,7 +152,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private string CauseOf(ServiceTask task)
     {
         var name = state.NameOf(task);
-        if (NodeFitness.IsLost(state, task))
+        if (NodeFitness.IsNodeLost(state, task))
             return $"the node of {name} is down";
         if (task.Status.Error.Length > 0)
             return $"{name}: {task.Status.Error}";
@@ -170,7 +170,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private string RemedyOf(Service service, ServiceTask task)
     {
-        if (NodeFitness.IsLost(state, task))
+        if (NodeFitness.IsNodeLost(state, task))
             return "start that node, or replace it with swarmnet node replace";
         if (Restarts.IsFinal(state, task))
             return $"{Explain(service)}; to start it again, run swarmnet service update --force {ArgumentsOf(service)}";

@@ -59,7 +59,7 @@ internal static class AffectedNodes
 
     private static bool DetectionDiffers(Service old, Service next, ulong revision) =>
         TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(next, revision)
-        || PortWatch.MinReadyRevisionOf(old, revision) != PortWatch.MinReadyRevisionOf(next, revision);
+        || PortDetectionInputs.MinReadyRevisionOf(old, revision) != PortDetectionInputs.MinReadyRevisionOf(next, revision);
 
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";

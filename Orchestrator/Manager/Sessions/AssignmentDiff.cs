@@ -22,13 +22,13 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> De
     public int Format { get; init; }
 
     /// <summary>The port detection settings by task ID. Omits tasks with <see cref="PortDetection.None"/>.</summary>
-    public SortedMap<PortWatch> Detection { get; init; } = SortedMap<PortWatch>.Empty;
+    public SortedMap<PortDetectionInputs> Detection { get; init; } = SortedMap<PortDetectionInputs>.Empty;
 }
 
 /// <summary>The inputs of a task's port detection. Its assignment is sent again when they change.</summary>
 /// <param name="MinReadyRevision">the service's revision during a new task's <c>minReadySeconds</c>, so that a
 /// corrected port reaches the task; otherwise 0</param>
-internal readonly record struct PortWatch(PortDetection Mode, ulong MinReadyRevision)
+internal readonly record struct PortDetectionInputs(PortDetection Mode, ulong MinReadyRevision)
 {
     public static ulong MinReadyRevisionOf(Service? service, ulong template) =>
         service is not null && MinReadyPeriods.AppliesTo(service, template) ? service.Revision : 0;
@@ -118,7 +118,7 @@ internal static class AssignmentDiff
         _ => task.Desired > TaskState.Complete || task.Suspension is not null,
     };
 
-    private static (SortedMap<PortWatch> Modes, ImmutableHashSet<string> ChangedTasks) DiffPortDetection(
+    private static (SortedMap<PortDetectionInputs> Modes, ImmutableHashSet<string> ChangedTasks) DiffPortDetection(
         AssignmentView view, StateSnapshot state, TaskMap tasks)
     {
         if (view.Detection.IsEmpty && !RouteIndex.HasRoutes(state))
@@ -128,8 +128,8 @@ internal static class AssignmentDiff
             modes.Remove(key);
         foreach (var (key, task) in tasks)
         {
-            var mode = new PortWatch(
-                DetectionOf(state, task), PortWatch.MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
+            var mode = new PortDetectionInputs(
+                DetectionOf(state, task), PortDetectionInputs.MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
             if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
                 continue;
             changed = changed.Add(key);

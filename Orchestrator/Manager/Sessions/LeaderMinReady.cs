@@ -42,7 +42,7 @@ internal static class LeaderMinReady
             : reported with
             {
                 State = TaskState.Starting,
-                Message = ReleasedTexts.LeaderMinReadyWait,
+                Message = LegacyMessages.LeaderMinReadyWait,
                 StoredMinReady = state.Format < Formats.Version05 ? MinReadyKind.None : MinReadyKind.Leader,
             };
     }

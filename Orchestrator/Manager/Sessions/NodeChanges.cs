@@ -56,7 +56,7 @@ internal static class NodeChanges
         var status = node.Status with
         {
             State = NodeState.Unknown,
-            Message = hasClosed ? ReleasedTexts.NodeWithoutDaemon : "missed heartbeats",
+            Message = hasClosed ? LegacyMessages.NodeWithoutDaemon : "missed heartbeats",
             StoredConditions = hasClosed ? NodeConditions.NoDaemon : NodeConditions.None,
             Since = now,
         };
@@ -66,13 +66,13 @@ internal static class NodeChanges
     /// <summary>The node's heartbeat timeout has expired.</summary>
     /// <param name="hasClosed">the node's host closed the session</param>
     public static Node? Lost(Node node, bool hasClosed, DateTimeOffset now) => hasClosed || node.Status.HasNoDaemon
-        ? Down(node, $"{HeartbeatFailure}; {ReleasedTexts.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
+        ? Down(node, $"{HeartbeatFailure}; {LegacyMessages.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
         : Down(node, HeartbeatFailure, now);
 
     /// <summary>The node stopped its tasks and left. It counts as fenced, so at-most-once tasks can move.</summary>
     public static Node? Left(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
-        var left = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);
+        var left = Down(node, LegacyMessages.NodeLeft, now, NodeConditions.Left);
         return hasExclusiveTasks && left is not null ? left with { Status = left.Status.AsFenced() } : left;
     }
 

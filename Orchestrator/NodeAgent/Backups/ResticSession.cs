@@ -13,7 +13,7 @@ internal sealed class ResticSession(
     private readonly SemaphoreSlim _writeLock = new(1);
     private readonly Channel<ResticInput> _input = Channel.CreateBounded<ResticInput>(4);
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile ResticMeter _progress = new();
+    private volatile ResticProgress _progress = new();
 
     /// <summary>Completes, without an exception, when restic has exited.</summary>
     public Task Completion => _completed.Task;

@@ -24,7 +24,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             return null;
         // An error takes the task out of the load balancer at once.
         if (Duration < Grace || hasLiveSidecar)
-            return status.IsServing ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
+            return status.IsServing ? status.WithError(LegacyMessages.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
         var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
         // A hung engine may still start the task after it was replaced, which is unsafe if it must never run twice.
@@ -61,7 +61,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
         var failed = ended with { State = TaskState.Failed, Message = "failed" };
         return task.Unhealthy
             ? failed.WithError(TaskEnd.UnhealthyReason(task))
-            : failed.WithError(ReleasedTexts.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
+            : failed.WithError(LegacyMessages.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
     }
 
     public void Apply(IEngineRuntime engine, RunnerTable runners, DateTimeOffset now)

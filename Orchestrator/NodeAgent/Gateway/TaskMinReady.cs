@@ -28,7 +28,7 @@ internal static class TaskMinReady
         return status with
         {
             State = TaskState.Starting, Timestamp = since,
-            Message = ReleasedTexts.NodeMinReadyWait, StoredMinReady = MinReadyKind.Node,
+            Message = LegacyMessages.NodeMinReadyWait, StoredMinReady = MinReadyKind.Node,
         };
     }
 

@@ -422,7 +422,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         {
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
             {
-                await _flows.RefuseOthersAsync(family, primaries, ct);
+                await _flows.MarkFormerPrimaryFlowsAsync(family, primaries, ct);
                 unused.ExceptWith(await _flows.EndAsync(family, draining, isToRemovedTask, redirected, ct));
             }
             _conntrackView = view;

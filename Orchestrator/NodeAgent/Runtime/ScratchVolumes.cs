@@ -28,10 +28,10 @@ public sealed class ScratchVolumes(string agentDirectory)
     public string DirectoryOf(TaskId task) => Path.Combine(_root, task.Value);
 
     /// <param name="engineMounts">the engine's mount namespace, if it is not the daemon's</param>
-    /// <param name="pinsSubpaths">whether to bind-mount the subpaths. Set it just before the engine starts the
+    /// <param name="bindsSubpaths">whether to bind-mount the subpaths. Set it just before the engine starts the
     /// container, because an earlier container may have created or replaced a subpath</param>
     /// <exception cref="RuntimeException">Rejected: a system call failed</exception>
-    public static Task CreateAsync(ImmutableArray<ScratchMount> mounts, string? engineMounts, bool pinsSubpaths) =>
+    public static Task CreateAsync(ImmutableArray<ScratchMount> mounts, string? engineMounts, bool bindsSubpaths) =>
         DedicatedThread.RunIsolatedAsync(() =>
         {
             foreach (var mount in mounts)
@@ -43,7 +43,7 @@ public sealed class ScratchVolumes(string agentDirectory)
                         TaskNamespaces.Enter(engineMounts, LibC.CLONE_NEWNS);
                     }
                     Create(mount);
-                    if (pinsSubpaths && mount.Subpath.Length > 0)
+                    if (bindsSubpaths && mount.Subpath.Length > 0)
                         BindSubpath(mount);
                 }
                 catch (Exception e) when (
@@ -112,15 +112,15 @@ public sealed class ScratchVolumes(string agentDirectory)
     private static void BindSubpath(ScratchMount mount)
     {
         using var source = OpenSubpath(mount);
-        TaskFolder.Unmount(mount.Pin);
-        if (Directory.Exists(mount.Pin))
-            Directory.Delete(mount.Pin);
-        File.Delete(mount.Pin);
+        TaskFolder.Unmount(mount.StagingPath);
+        if (Directory.Exists(mount.StagingPath))
+            Directory.Delete(mount.StagingPath);
+        File.Delete(mount.StagingPath);
         if (source.IsDirectory)
-            Directory.CreateDirectory(mount.Pin);
+            Directory.CreateDirectory(mount.StagingPath);
         else
-            File.WriteAllBytes(mount.Pin, []);
-        Check(LibC.mount(source.HandlePath, mount.Pin, null, LibC.MS_BIND, null), $"mount the subpath {mount.Subpath}");
+            File.WriteAllBytes(mount.StagingPath, []);
+        Check(LibC.mount(source.HandlePath, mount.StagingPath, null, LibC.MS_BIND, null), $"mount the subpath {mount.Subpath}");
     }
 
     private static VolumeEntry OpenSubpath(ScratchMount mount)

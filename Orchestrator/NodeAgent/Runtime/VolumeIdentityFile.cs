@@ -42,7 +42,7 @@ internal static class VolumeIdentityFile
     }
 
     /// <summary>Drops the oldest identities from an oversized list, as a cluster backup probably has them.</summary>
-    public static ImmutableArray<EngineVolume> WithinLimit(EngineVolume[] volumes)
+    public static ImmutableArray<EngineVolume> TrimToSizeLimit(EngineVolume[] volumes)
     {
         var bytes = volumes.Sum(volume => volume.Name.Length + BytesPerVolume);
         foreach (var (index, volume) in volumes.Index().OrderByDescending(pair => pair.Item.Identity?.Generation))

@@ -52,7 +52,7 @@ public sealed record LongRequests
         if (inspected.ProbedAt + PollInterval is { } nextPoll && nextPoll > now)
             return new Step.Wait(nextPoll) { IsWatching = true };
         // Step.Drain only checks for open connections: here, those of the slow requests.
-        return new Step.Drain(inspected.Container, now, OnlyUnserved: true)
+        return new Step.Drain(inspected.Container, now, OnlyUnread: true)
         {
             OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],
         };

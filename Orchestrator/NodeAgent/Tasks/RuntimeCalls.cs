@@ -43,7 +43,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         {
             Step.Locate => await LocateAsync(task, ct),
             Step.Probe probe =>
-                ListeningPorts.AreListening(probe.Container.Pid, probe.Ports, probe.OneIsEnough)
+                ListeningPorts.AreListening(probe.Container.Pid, probe.Ports, probe.AnyPortSuffices)
                     ? probe.Container : null,
             ScanPorts scan => scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] },
             Step.Drain drain => FindOpenConnections(drain),
@@ -419,7 +419,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         {
             Requests = [.. drain.OnlyPeers.IsEmpty ? requests : requests.Intersect(drain.OnlyPeers)],
         };
-        return !found.Requests.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(pid, drain.OnlyUnserved))
+        return !found.Requests.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(pid, drain.OnlyUnread))
             ? found
             : null;
     }

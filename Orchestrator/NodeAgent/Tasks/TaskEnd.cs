@@ -82,7 +82,7 @@ internal static class TaskEnd
         Status(TaskState.Failed, "failed", ended, now);
 
     private static string TextOf(TaskErrorKind interruption) =>
-        interruption == TaskErrorKind.HostEvent ? ReleasedTexts.HostShutdown : ReleasedTexts.EngineShutdown;
+        interruption == TaskErrorKind.HostEvent ? LegacyMessages.HostShutdown : LegacyMessages.EngineShutdown;
 
     private static string Reason(ContainerObservation ended) =>
         $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";

@@ -110,7 +110,7 @@ public static class TaskStepper
         if (LongRequests.Next(task, seen, now) is { } step) // a slow request must not block the service's traffic
             return step;
         var waited = now - (task.DrainingSince ?? now);
-        var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainTimeout)
+        var drain = new Step.Drain(seen.Container, now, OnlyUnread: waited >= DrainTimeout)
         {
             OnlyProxied = waited >= UnreadTimeout,
             WaitsForProxies = waited < task.StopGracePeriod,
@@ -222,7 +222,7 @@ public static class TaskStepper
         if (portCheck is null)
             return "waiting for the health check";
         return "waiting for the task to listen on port "
-            + string.Join(portCheck.OneIsEnough ? " or " : ", ", portCheck.Ports);
+            + string.Join(portCheck.AnyPortSuffices ? " or " : ", ", portCheck.Ports);
     }
 
     private static TaskStatus StatusOf(
@@ -295,7 +295,7 @@ public static class TaskStepper
             return null; // the user's own checks must pass first
         // A database passes health checks while it still initializes. Before loading a dump, wait without a timeout.
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
-            return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
+            return new Step.Probe(running, running.Exposed, now) { AnyPortSuffices = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
         var hasOwnCheck = running.Health != ContainerHealth.None || HasReadyProbe(task);
@@ -320,7 +320,7 @@ public static class TaskStepper
         if (!published.IsEmpty)
             return new Step.Probe(running, published, now);
         var mayWait = age < ExposedTimeout || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
-        return mayWait && !running.Exposed.IsEmpty ? new(running, running.Exposed, now) { OneIsEnough = true } : null;
+        return mayWait && !running.Exposed.IsEmpty ? new(running, running.Exposed, now) { AnyPortSuffices = true } : null;
     }
 
     private static ImmutableArray<uint> PublishedPorts(TaskRecord task, ContainerObservation running) =>
@@ -394,12 +394,12 @@ public abstract record Step
     /// <param name="Ports">TCP ports in its own network</param>
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
-        public bool OneIsEnough { get; init; }
+        public bool AnyPortSuffices { get; init; }
     }
 
     /// <summary>A cheap check whether a running container has inbound connections.</summary>
-    /// <param name="OnlyUnserved">count only unaccepted or unread connections; others may stay idle forever</param>
-    public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnserved) : Call
+    /// <param name="OnlyUnread">count only unaccepted or unread connections; others may stay idle forever</param>
+    public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnread) : Call
     {
         /// <summary>Only proxied requests count: the timeout for all other connections has expired.</summary>
         public bool OnlyProxied { get; init; }

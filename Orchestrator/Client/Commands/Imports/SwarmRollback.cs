@@ -29,7 +29,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
     {
         // A concurrent import may have created a service between the planning and the locking.
         var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
-        if (plan.Unplanned(services) is { } added)
+        if (plan.FindUnplannedService(services) is { } added)
             throw new CliException(
                 ExitCode.Conflict, $"another command has just created service {added.Spec.Name} in swarmnet");
         foreach (var service in plan.ServicesToRemove)
@@ -41,7 +41,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         {
             var tasks = await import.Old.ReadTasksAsync(token);
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
-            return plan.SwarmnetLeftovers(cluster).Concat(plan.SwarmLeftovers(tasks, cluster.Engines))
+            return plan.RemainingSwarmnetTasks(cluster).Concat(plan.RemainingSwarmTasks(tasks, cluster.Engines))
                 .Select(x => x.Text);
         }, ct);
     }

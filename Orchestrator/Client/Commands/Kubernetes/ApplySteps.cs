@@ -165,7 +165,7 @@ internal sealed class ApplySteps
         var baseline = HasTargetAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
         if (!raisesMinReplicas && SpecMerge.AreSame(baseline, after))
             return null;
-        var merged = SpecMerge.Onto(live.Spec, baseline, after);
+        var merged = SpecMerge.ApplyChanges(live.Spec, baseline, after);
         return service with { Spec = raisesMinReplicas ? merged with { Mode = after.Mode } : merged };
     }
 

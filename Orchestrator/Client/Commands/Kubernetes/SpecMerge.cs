@@ -11,7 +11,7 @@ internal static class SpecMerge
     public static bool AreSame(ServiceSpecDto first, ServiceSpecDto second) =>
         JsonNode.DeepEquals(ServiceClient.ToJson(first), ServiceClient.ToJson(second));
 
-    public static ServiceSpecDto Onto(ServiceSpecDto live, ServiceSpecDto before, ServiceSpecDto after) =>
+    public static ServiceSpecDto ApplyChanges(ServiceSpecDto live, ServiceSpecDto before, ServiceSpecDto after) =>
         ServiceClient.SpecFrom(
             Merge("", ServiceClient.ToJson(live), ServiceClient.ToJson(before), ServiceClient.ToJson(after))!);
 

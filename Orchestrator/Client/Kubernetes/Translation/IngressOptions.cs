@@ -110,6 +110,6 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
         if (authRoute.StripsPrefix)
             authPath = $"/{authPath[authRoute.Path.Length..].TrimStart('/')}";
         var usesTls = RouteOptions.BackendTls.Read(authRoute.Options.Labels);
-        return $"{(usesTls ? "https" : "http")}://{authRoute.Backend.ServiceName}:{authRoute.Port}{target}";
+        return $"{(usesTls ? "https" : "http")}://{authRoute.Backend.ServiceName}:{authRoute.Port}{authPath}";
     }
 }

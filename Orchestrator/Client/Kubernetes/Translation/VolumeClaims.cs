@@ -173,10 +173,11 @@ internal sealed class VolumeClaims
         workload.Constraints.AddRange(NodeTerms.Required(spec["nodeAffinity"]["required"]));
         if (spec["nfs"].Exists)
             return Nfs(spec["nfs"], spec["mountOptions"].Texts);
-        if (spec["local"].Exists)
-            return BindMount(spec["local"], creates: false);
-        if (spec["hostPath"].Exists)
-            return BindMount(spec["hostPath"], creates: true);
+        var (hostPath, local) = (spec["hostPath"], spec["local"]);
+        if (local.Exists)
+            return BindMount(local, creates: false);
+        if (hostPath.Exists)
+            return BindMount(hostPath, creates: true);
         spec.Error("set hostPath, local or nfs");
         return null;
     }

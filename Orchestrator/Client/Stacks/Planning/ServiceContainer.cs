@@ -70,8 +70,8 @@ internal static class ServiceContainer
         return image switch
         {
             { Digest.Length: > 0 } => text,
-            { Tag.Length: > 0 } => ImageName.Listed(text),
-            _ => $"{ImageName.Listed(text)}:{Latest}",
+            { Tag.Length: > 0 } => ImageName.AsListedByEngine(text),
+            _ => $"{ImageName.AsListedByEngine(text)}:{Latest}",
         };
     }
 

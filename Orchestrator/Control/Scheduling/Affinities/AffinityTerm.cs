@@ -42,7 +42,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesSelf, Candidat
 
     /// <summary>The nodes that this rule scores differently from all others: those in a matching domain or, while any
     /// domain is allowed, those that lack the topology label.</summary>
-    public IEnumerable<int> NodesWithOwnRank(AffinityIndex index)
+    public IEnumerable<int> NodesToScoreIndividually(AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
             return _nodes;

@@ -41,7 +41,7 @@ internal sealed class GroupAffinities
 
     /// <summary>The nodes that must be ranked individually. All other nodes have the same affinity rank.</summary>
     public IEnumerable<int> NodesWithOwnRank() =>
-        _terms.Where(AffectsRank).SelectMany(term => term.NodesWithOwnRank(_index!));
+        _terms.Where(AffectsRank).SelectMany(term => term.NodesToScoreIndividually(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 

@@ -83,7 +83,7 @@ public static class RefusalDetails
         var explain = $"swarmnet explain service {name}{Namespaces.Flag(group.Request.Spec.Namespace)}";
         return missing.On(candidate).Count == 0
             ? new($"{needs}, which has no task on the node", $"run {name} on the node too: {explain}")
-            : new($"{needs}, whose tasks on the node are each already shared with {missing.MaxSharers} of this "
+            : new($"{needs}, whose tasks on the node are each already shared with {missing.MaxDependents} of this "
                     + $"service's tasks; more tasks of {name} are pending",
                 $"see why those tasks are pending: {explain}");
     }

@@ -19,8 +19,8 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
     public static Occupant Of(StateSnapshot state, ServiceTask task, Func<ServiceTask, int> levelOf)
     {
         var level = levelOf(task);
-        foreach (var sharer in SharedTasks.AllSharersOf(task, state))
-            level = Math.Max(level, levelOf(sharer));
+        foreach (var dependent in SharedTasks.AllDependentsOf(task, state))
+            level = Math.Max(level, levelOf(dependent));
         return new(task, state.SpecOf(task), level);
     }
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
 /// <summary>Priority preemption for one scheduler pass, as in kube-scheduler. The resources of stopping tasks count as
-/// free, so that no task is evicted needlessly. <see cref="Claim"/> reserves the freed capacity for one pending task
+/// free, so that no task is evicted needlessly. <see cref="ReserveCapacity"/> reserves the freed capacity for one pending task
 /// until the pass ends. A <see cref="Candidate"/> is a node, and an <see cref="Occupant"/> is a task on it.</summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
@@ -167,7 +167,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             Occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
-        Claim(preemptor, plan.Candidate, plan.Remaining);
+        ReserveCapacity(preemptor, plan.Candidate, plan.Remaining);
         Protect(plan.Candidate, preemptor.Needed);
         UpdateDeadline(node);
     }
@@ -182,7 +182,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         }
     }
 
-    public void Claim(Preemptor preemptor, Candidate candidate, NodeUsage usageAfterStops)
+    public void ReserveCapacity(Preemptor preemptor, Candidate candidate, NodeUsage usageAfterStops)
     {
         preemptor.Group.Claim(candidate, usageAfterStops);
         table.Journal.Add(candidate.Index);
@@ -191,7 +191,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     }
 
     /// <summary>Repeats the service's earlier reservations, because fair-share queues schedule it in batches.</summary>
-    public void AddClaimsTo(GroupNodes group)
+    public void AddReservationsTo(GroupNodes group)
     {
         if (_claimedNodes.TryGetValue(group.Request.Service, out var nodes))
             nodes.ForEach(group.AddClaim);

@@ -62,5 +62,5 @@ internal sealed class HotNodeRelief(
 
     /// <summary>Excludes recently started tasks, and those whose network or volumes another task uses.</summary>
     private bool IsMovable(ServiceTask task) => services.ContainsKey(task.ServiceId) && run.MayMove(task)
-        && NodeReading.HasRunSince(task, now - scope.MinAge) && state.SharersOf(task.Id).Count == 0;
+        && NodeReading.HasRunSince(task, now - scope.MinAge) && state.DependentTasksOf(task.Id).Count == 0;
 }

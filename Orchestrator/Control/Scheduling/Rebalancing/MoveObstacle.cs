@@ -22,7 +22,7 @@ public static class MoveObstacle
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks follow the tasks whose network or volumes they share", IsTemporary: false);
         // Tasks that share a task's network or volumes would have to move with it, so their data counts too.
-        if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
+        if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinnedByData(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 IsTemporary: false);
@@ -38,7 +38,7 @@ public static class MoveObstacle
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
         if (tasks.Exists(HasLocalData))
             return "its tasks";
-        return tasks.SelectMany(task => SharedTasks.AllSharersOf(task, state)).Any(HasLocalData)
+        return tasks.SelectMany(task => SharedTasks.AllDependentsOf(task, state)).Any(HasLocalData)
             ? "tasks that share its network or volumes"
             : null;
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
 /// Finds tasks to move to better nodes, like Kubernetes' descheduler. Each move is planned in the simulated state that
-/// results from the earlier moves. A task moves together with its sharers: the tasks that use its network or volumes.
+/// results from the earlier moves. A task moves together with its dependents: the tasks that use its network or volumes.
 /// A <see cref="Candidate"/> is a node. Its <c>Usage</c> counts reservations, and its <c>Load</c> is measured.
 /// </summary>
 internal sealed class RebalancingRun
@@ -160,7 +160,7 @@ internal sealed class RebalancingRun
         ResetNode(target); // undoes the trial placement, so that both nodes are compared without the task
         var (group, dependsOnLoad) = (SchedulerViewOf(request, source), false);
         var reason = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
-            isShared: _state.SharersOf(task.Id).Count > 0, byLoad: request.Demand is null ? null : LoadReason);
+            isShared: _state.DependentTasksOf(task.Id).Count > 0, byLoad: request.Demand is null ? null : LoadReason);
         return reason is null ? null : new FoundMove(target, grant, reason, load, dependsOnLoad);
 
         string? LoadReason()
@@ -178,7 +178,7 @@ internal sealed class RebalancingRun
         var load = default(LoadMove);
         if (_table.Loads.IsActive)
         {
-            load = LoadOf(SharedTasks.AllSharersOf(task, _state).Append(task));
+            load = LoadOf(SharedTasks.AllDependentsOf(task, _state).Append(task));
             source.Load!.Used -= load.Freed;
         }
         source.Usage = source.Usage.WithTask(request.Spec, task, -1);
@@ -186,46 +186,46 @@ internal sealed class RebalancingRun
         return load;
     }
 
-    /// <summary>The state after the task and its sharers have moved; null if a sharer cannot be placed.</summary>
+    /// <summary>The state after the task and its dependents have moved; null if a dependent cannot be placed.</summary>
     private StateSnapshot? StateAfter(ServiceTask task, FoundMove found)
     {
-        var sharers = SharedTasks.AllSharersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
-        var builder = new StateBuilder(_state, changes: 1 + sharers.Length);
+        var dependents = SharedTasks.AllDependentsOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
+        var builder = new StateBuilder(_state, changes: 1 + dependents.Length);
         builder.Put(Table.Tasks, task, task with { NodeId = found.Target.Node.Id, Grant = found.Grant });
-        foreach (var sharer in sharers)
-            builder.Put(Table.Tasks, sharer, sharer with
+        foreach (var dependent in dependents)
+            builder.Put(Table.Tasks, dependent, dependent with
             {
                 NodeId = null, Grant = null, Status = new TaskStatus { State = TaskState.Pending },
             });
         var state = builder.Build(_state.Index);
-        // A sharer may be tried before the sharer that it depends on, and then needs another round.
-        for (var waiting = sharers; waiting.Length > 0;)
+        // A dependent may be tried before the dependent that it depends on, and then needs another round.
+        for (var waiting = dependents; waiting.Length > 0;)
         {
             var waitingBefore = waiting.Length;
-            state = PlaceSharers(state, waiting);
-            waiting = [.. waiting.Where(sharer => state.Task(sharer.Id)!.NodeId is null)];
+            state = PlaceDependents(state, waiting);
+            waiting = [.. waiting.Where(dependent => state.Task(dependent.Id)!.NodeId is null)];
             if (waiting.Length == waitingBefore)
                 return null;
         }
         return state;
     }
 
-    private StateSnapshot PlaceSharers(StateSnapshot state, ServiceTask[] sharers)
+    private StateSnapshot PlaceDependents(StateSnapshot state, ServiceTask[] dependents)
     {
         var placed = new Scheduler().Decide(state, _now, seed: _state.Index, usage: _usage).Placed
             .ToDictionary(placement => placement.Task.Id);
-        var builder = new StateBuilder(state, sharers.Length);
-        foreach (var sharer in sharers)
-            if (placed.TryGetValue(sharer.Id, out var found))
+        var builder = new StateBuilder(state, dependents.Length);
+        foreach (var dependent in dependents)
+            if (placed.TryGetValue(dependent.Id, out var found))
                 builder.Put(
-                    Table.Tasks, state.Task(sharer.Id), sharer with { NodeId = found.Node.Id, Grant = found.Grant });
+                    Table.Tasks, state.Task(dependent.Id), dependent with { NodeId = found.Node.Id, Grant = found.Grant });
         return builder.Build(_state.Index);
     }
 
     private TaskMove ApplyMove(Service service, ServiceTask task, FoundMove found, StateSnapshot after)
     {
         var source = _table.Find(task.NodeId!.Value.Value)!;
-        var sharerNodes = SharedTasks.AllSharersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
+        var dependentNodes = SharedTasks.AllDependentsOf(task, _state).Select(dependent => after.Task(dependent.Id)!.NodeId)
             .Select(node => _table.Find(node!.Value.Value)!);
         _state = after;
         _colocation = new Colocation(_state, _table);
@@ -236,7 +236,7 @@ internal sealed class RebalancingRun
             source.Load!.Baseline -= found.Load.Freed;
             found.Target.Load!.Baseline += found.Load.Added;
         }
-        foreach (var candidate in sharerNodes.Prepend(source).Append(found.Target).ToArray())
+        foreach (var candidate in dependentNodes.Prepend(source).Append(found.Target).ToArray())
             ResetNode(candidate);
         return new TaskMove(service, task, source.Node, found.Target.Node, found.Reason)
         {

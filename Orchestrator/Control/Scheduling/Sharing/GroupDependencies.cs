@@ -3,7 +3,7 @@ namespace Orchestrator.Control.Scheduling.Sharing;
 /// <summary>Places a group of identical tasks that use the network or volumes of another service's tasks, like Docker's
 /// <c>--network container:</c> and <c>--volumes-from</c>. The tasks that they depend on are called sources.</summary>
 /// <remarks>A dependent task needs a node with a source for every dependency, and picks the source with the fewest
-/// dependents. If all sources on a node have reached <see cref="Sources.MaxSharers"/>, the node is used only when no
+/// dependents. If all sources on a node have reached <see cref="Sources.MaxDependents"/>, the node is used only when no
 /// other source is still waiting to be scheduled.</remarks>
 internal sealed class GroupDependencies
 {
@@ -79,13 +79,13 @@ internal sealed class GroupDependencies
     /// <summary>Lower is better. Avoids sources that are full, evicted, outdated or failing, in that order.</summary>
     private (bool IsFull, bool IsEvicted, bool IsOutdated, bool IsFailing, int Count, int Slot, string Id) SourceRank(
         ServiceTask task, Sources sources) => (
-        DependentsOf(task) >= sources.MaxSharers, task.Eviction is not null,
+        DependentsOf(task) >= sources.MaxDependents, task.Eviction is not null,
         task.Revision != sources.Service!.TemplateRevision,
         task is { Restart.Failures: > 0, Status.State: < TaskState.Running },
         DependentsOf(task), task.Slot, task.Id.Value);
 
     private bool IsFull(Candidate candidate, Sources sources) =>
-        sources.On(candidate).TrueForAll(task => DependentsOf(task) >= sources.MaxSharers);
+        sources.On(candidate).TrueForAll(task => DependentsOf(task) >= sources.MaxDependents);
 
     private int DependentsOf(ServiceTask task) => _dependentCounts.GetValueOrDefault(task.Id);
 
@@ -103,7 +103,7 @@ internal sealed record Sources(Dependency Dependency, Service? Service)
     private static readonly List<ServiceTask> NoTasks = [];
 
     /// <summary>The dependents per source in an even distribution, rounded up.</summary>
-    public int MaxSharers { get; init; }
+    public int MaxDependents { get; init; }
 
     public bool HasUnassigned { get; init; }
 

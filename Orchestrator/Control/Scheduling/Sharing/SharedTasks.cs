@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A dependent task
-/// (a sharer) uses the network or volumes of a source task on the same node.</summary>
+/// (a dependent) uses the network or volumes of a source task on the same node.</summary>
 public static class SharedTasks
 {
     internal static GroupDependencies Of(
@@ -11,9 +11,9 @@ public static class SharedTasks
     {
         if (request.Dependencies.IsEmpty)
             return GroupDependencies.None;
-        var existingSharers = state.TasksOf(request.Service).Values
+        var existingDependents = state.TasksOf(request.Service).Values
             .Where(task => task.Revision == request.Revision && task.Eviction is null && IsStaying(task)).ToArray();
-        return new GroupDependencies(request.Dependencies.Select(Find), existingSharers);
+        return new GroupDependencies(request.Dependencies.Select(Find), existingDependents);
 
         Sources Find(Dependency dependency)
         {
@@ -21,7 +21,7 @@ public static class SharedTasks
                 return new Sources(dependency, null);
             return new Sources(dependency, service)
             {
-                MaxSharers = MaxSharers(service),
+                MaxDependents = MaxDependents(service),
                 HasUnassigned =
                     state.TasksOf(service.Id).Values.Count(state.IsUnplaced) > placed.Of(service.Id).Count(),
                 ByNode = ByNode(service.Id, state, table, placed),
@@ -29,11 +29,11 @@ public static class SharedTasks
         }
 
         // The limit of dependent tasks per source task, which spreads them evenly over the sources.
-        int MaxSharers(Service source)
+        int MaxDependents(Service source)
         {
-            var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
-            var sharers = Math.Max(replicas, (ulong)existingSharers.Length + 1); // explain simulates an extra task
-            return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(source)));
+            var replicas = state.Service(request.Service) is { } dependent ? state.ReplicasOf(dependent) : 1;
+            var dependents = Math.Max(replicas, (ulong)existingDependents.Length + 1); // explain simulates an extra task
+            return (int)Math.Ceiling(dependents / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }
 
@@ -53,16 +53,16 @@ public static class SharedTasks
     }
 
     /// <summary>The tasks that depend on this one, directly or transitively. They stop when it stops.</summary>
-    public static IReadOnlyCollection<ServiceTask> AllSharersOf(ServiceTask task, StateSnapshot state)
+    public static IReadOnlyCollection<ServiceTask> AllDependentsOf(ServiceTask task, StateSnapshot state)
     {
-        if (state.SharersOf(task.Id).Count == 0)
+        if (state.DependentTasksOf(task.Id).Count == 0)
             return [];
         var all = new Dictionary<TaskId, ServiceTask>();
         var pending = new Stack<ServiceTask>([task]);
         while (pending.TryPop(out var next))
-            foreach (var sharer in state.SharersOf(next.Id).Values)
-                if (all.TryAdd(sharer.Id, sharer))
-                    pending.Push(sharer);
+            foreach (var dependent in state.DependentTasksOf(next.Id).Values)
+                if (all.TryAdd(dependent.Id, dependent))
+                    pending.Push(dependent);
         return all.Values;
     }
 
@@ -71,8 +71,8 @@ public static class SharedTasks
         && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
     /// <summary>Whether the source task is still active on the dependent task's node.</summary>
-    public static bool IsActiveFor(ServiceTask? shared, ServiceTask sharer) =>
-        shared is not null && shared.NodeId == sharer.NodeId && IsStaying(shared);
+    public static bool IsActiveFor(ServiceTask? shared, ServiceTask dependent) =>
+        shared is not null && shared.NodeId == dependent.NodeId && IsStaying(shared);
 
     private static Dictionary<int, List<ServiceTask>> ByNode(
         ServiceId service, StateSnapshot state, CandidateTable table, RunPlacements placed)

@@ -16,7 +16,7 @@ public static class MoveRequests
         if (copy.NodeId == target.Id)
             throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
-        VolumeRefusals.RequireUnlocked(group.Copies);
+        VolumeErrors.RequireUnlocked(group.Copies);
         if ((group.SourceProblem() ?? group.TargetProblem(target)) is { } reason)
             throw StorageException.Conflict($"cannot move volume {copy.DisplayName}: {reason}");
         return MoveRecords.Begin(state, group, target, MoveRecords.NewMove(group, id, now));
@@ -46,7 +46,7 @@ public static class MoveRequests
         return active switch
         {
             [var only] => only,
-            [] when copies.Count == 0 => throw VolumeRefusals.NotFound(name),
+            [] when copies.Count == 0 => throw VolumeErrors.NotFound(name),
             [] => throw StorageException.Missing($"volume {displayName} has no current copy"
                 + $"{(source is null ? "" : $" on node {source.Description.Hostname}")}: see swarmnet volume ls"),
             _ => throw StorageException.Conflict(

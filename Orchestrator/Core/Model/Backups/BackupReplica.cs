@@ -17,7 +17,7 @@ public sealed record BackupReplica
 
     /// <summary>The data IDs of the replicas' volumes. If a later backup finds none of them in a running replica, the
     /// database gets a new data ID.</summary>
-    [Key(2)] public ImmutableArray<string> Copies { get; init; } = [];
+    [Key(2)] public ImmutableArray<string> VolumeDataIds { get; init; } = [];
 
     /// <summary>The volume names of the replicas in which this backup has failed.</summary>
     [Key(3)] public ImmutableArray<string> Failed { get; init; } = [];

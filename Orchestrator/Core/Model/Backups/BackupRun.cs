@@ -73,7 +73,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(23)] public bool AcceptsData { get; init; }
 
     /// <summary>The restore skips the other volumes of the consistency group.</summary>
-    [Key(24)] public bool IsAlone { get; init; }
+    [Key(24)] public bool SkipsSiblingVolumes { get; init; }
 
     /// <summary>Other volumes of the same tasks that the user may not restore, without namespace prefixes.</summary>
     [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
@@ -85,7 +85,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(27)] public BackupReplica? Replica { get; init; }
 
     /// <summary>The dump is loaded into a new Docker volume instead of the one that the running task uses.</summary>
-    [Key(28)] public bool LoadsNewCopy { get; init; }
+    [Key(28)] public bool LoadsIntoNewVolume { get; init; }
 
     /// <summary>The new Docker volume starts with the current one's files, to keep data that the dump lacks.</summary>
     [Key(29)] public bool CopiesFiles { get; init; }
@@ -106,7 +106,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(34)] public bool IsCancelled { get; init; }
 
     /// <summary>Only the first run of a consistency group prepares and prunes the repository.</summary>
-    public bool IsFirst => Group.Length == 0 || Group == Id;
+    public bool IsFirstInGroup => Group.Length == 0 || Group == Id;
 
     public string Key => Id;
 

@@ -235,7 +235,7 @@ public sealed record NodeStatus
     /// <summary>Null if version 0.4 or earlier wrote or must read the status. Use <see cref="Conditions"/>.</summary>
     [Key(5)] public NodeConditions? StoredConditions { get; init; }
 
-    public NodeConditions Conditions => StoredConditions ?? ReleasedTexts.ConditionsOf(this);
+    public NodeConditions Conditions => StoredConditions ?? LegacyMessages.ConditionsOf(this);
 
     public bool HasLeft => State == NodeState.Down && Conditions.HasFlag(NodeConditions.Left);
 
@@ -245,7 +245,7 @@ public sealed record NodeStatus
 
     public NodeStatus AsFenced() => this with
     {
-        Message = Message + ReleasedTexts.NodeFenced, StoredConditions = Conditions | NodeConditions.Fenced,
+        Message = Message + LegacyMessages.NodeFenced, StoredConditions = Conditions | NodeConditions.Fenced,
     };
 }
 

@@ -124,7 +124,7 @@ public sealed record UpdateStatus
     /// <summary>Why the canary analysis waits, without the message's counts. Only used to detect a change.</summary>
     [Key(9)] public string StoredWait { get; init; } = "";
 
-    public UpdateReason Reason => StoredReason == UpdateReason.None ? ReleasedTexts.ReasonOf(this) : StoredReason;
+    public UpdateReason Reason => StoredReason == UpdateReason.None ? LegacyMessages.ReasonOf(this) : StoredReason;
 
     /// <summary>Tasks are being replaced, or will be.</summary>
     public bool IsInProgress => State is UpdateState.Updating or UpdateState.RollbackStarted;

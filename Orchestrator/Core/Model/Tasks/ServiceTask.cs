@@ -207,7 +207,7 @@ public sealed record Eviction
     /// <summary>Unknown if <see cref="IsGraceful"/>, and until all managers run version 0.5.</summary>
     [Key(5)] public StopCause StoredCause { get; init; }
 
-    public StopCause Cause => StoredCause == StopCause.Unknown ? ReleasedTexts.CauseOf(this) : StoredCause;
+    public StopCause Cause => StoredCause == StopCause.Unknown ? LegacyMessages.CauseOf(this) : StoredCause;
 
     public bool IsRebalancing => IsGraceful && !IsDrain;
 }

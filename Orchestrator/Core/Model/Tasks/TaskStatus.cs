@@ -111,10 +111,10 @@ public sealed record TaskStatus
     }
 
     /// <summary>The structured error. For a status of version 0.4 or earlier, it is parsed from the text.</summary>
-    public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? ReleasedTexts.DetailsOf(this);
+    public TaskError Details => Error.Length == 0 ? TaskError.Other : StoredDetails ?? LegacyMessages.DetailsOf(this);
 
     public MinReadyKind MinReady =>
-        StoredMinReady == MinReadyKind.None ? ReleasedTexts.MinReadyOf(this) : StoredMinReady;
+        StoredMinReady == MinReadyKind.None ? LegacyMessages.MinReadyOf(this) : StoredMinReady;
 
     /// <summary>The task has run, but its node has not confirmed the end of its min-ready period.</summary>
     public bool AwaitsMinReady => StoredMinReady == MinReadyKind.WithFallback;
@@ -131,7 +131,7 @@ public sealed record TaskStatus
     /// <summary>Whether the error is that the runtime could not mount this host path, or one within it.</summary>
     public bool CannotMount(string path) => StoredDetails is { HostPath: var refused }
         ? MountSources.Overlap(path, refused)
-        : ReleasedTexts.CannotMount(this, path);
+        : LegacyMessages.CannotMount(this, path);
 
     /// <summary>Immutable arrays compare by reference, so this also treats all empty arrays as equal.</summary>
     private static bool IsSame<T>(ImmutableArray<T> first, ImmutableArray<T> other) =>

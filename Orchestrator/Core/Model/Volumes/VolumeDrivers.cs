@@ -25,7 +25,7 @@ public static class VolumeDrivers
         && (one?.Options ?? StringMap.Empty).SequenceEqual(other?.Options ?? StringMap.Empty);
 
     /// <summary>The host directory of a volume with <c>o=bind</c>; null for other volumes.</summary>
-    public static string? BoundPath(DriverConfig? driver) =>
+    public static string? BindPathOf(DriverConfig? driver) =>
         driver is not null && IsBind(driver) ? driver.Options.GetValueOrDefault("device") : null;
 
     /// <summary>Hashes the driver and its options, which may contain a password; 0 without options.</summary>

@@ -17,7 +17,7 @@ internal static class AppliedObjectAdmission
                 continue;
             var kind = config.Labels.GetValueOrDefault(AppliedLabels.Origin)?.Split('/')[0];
             if (kind == "PersistentVolume")
-                Require(new Permission(Verb.Use, HostNeeds.Mount), Namespaces.FromStored(config.Namespace));
+                Require(new Permission(Verb.Use, HostPermissions.Mount), Namespaces.FromStored(config.Namespace));
             else if (kind == "ResourceQuota")
                 Require(new Permission(Verb.Update, "namespace"), Namespaces.All);
 

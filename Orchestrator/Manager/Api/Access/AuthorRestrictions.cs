@@ -7,8 +7,8 @@ namespace Orchestrator.Manager.Api.Access;
 /// <summary>Restricts a service's host access to that of its authors: the users who wrote its spec. Pure.</summary>
 internal static class AuthorRestrictions
 {
-    private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
-    private static readonly Permission Processes = new(Verb.Use, HostNeeds.ProcessRuntime);
+    private static readonly Permission Mounts = new(Verb.Use, HostPermissions.Mount);
+    private static readonly Permission Processes = new(Verb.Use, HostPermissions.ProcessRuntime);
 
     public static HostRestrictions Of(Caller caller, string ns) =>
         (caller.Has(Mounts, ns) ? 0 : HostRestrictions.NoHostVolumes)

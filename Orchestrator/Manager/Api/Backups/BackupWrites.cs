@@ -41,7 +41,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     public BackupRepository Authorize(BackupRepository repository)
     {
         if (repository.IsFolder)
-            manager.Require(new(Verb.Use, HostNeeds.Mount), "a repository in a folder is accessed as root on the node");
+            manager.Require(new(Verb.Use, HostPermissions.Mount), "a repository in a folder is accessed as root on the node");
         manager.Require(new(Verb.Create, "service"), "naming a secret can reveal it to the repository's server");
         RepositorySecrets.Resolve(state, _ns, repository);
         return repository;
@@ -106,7 +106,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == BackupName)
             .ToArray();
         if (volumes.Length == 0)
-            throw VolumeRefusals.NotFound(name);
+            throw VolumeErrors.NotFound(name);
         return [.. volumes.Select(volume => PendingRun(volume) ?? NewRun(volume))];
 
         BackupRun? PendingRun(string volume) => _catalog.BackupsOf(policy.Namespace, volume).FirstOrDefault(run =>

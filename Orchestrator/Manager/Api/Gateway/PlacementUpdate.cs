@@ -58,7 +58,7 @@ internal static class PlacementUpdate
         {
             if (port is 0 or > ushort.MaxValue)
                 throw ApiException.Bad($"{port} is not a valid port: use a number from 1 to {ushort.MaxValue}");
-            if (port == apiPort || HostNeeds.ClusterPorts(state).Contains(port))
+            if (port == apiPort || HostPermissions.ClusterPorts(state).Contains(port))
                 throw ApiException.Conflict($"the cluster itself uses port {port}: choose another", ErrorCodes.InUse);
         }
     }

@@ -106,7 +106,7 @@ internal static class GeneratedTags
 
     /// <summary>A service that shares the network or volumes of another service counts as having its access.</summary>
     private static bool HasHostOrApiAccess(StateSnapshot state, ServiceSpec spec) =>
-        HostNeeds.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
+        HostPermissions.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
         || !Dependencies.Of(spec).IsEmpty;
 
     /// <summary>Any deployer can push a build. It is trusted once a user who may mount host paths deploys it.</summary>

@@ -37,9 +37,9 @@ internal static class ServiceMapper
         {
             if (task.Run != (service.Job?.LastRun ?? 0) || task.Desired > TaskState.Complete)
                 continue;
-            if (!NodeFitness.IsLost(state, task) && task.Status.State != TaskState.Complete)
+            if (!NodeFitness.IsNodeLost(state, task) && task.Status.State != TaskState.Complete)
                 desired.Add(task.SlotKey);
-            if (task.Status.CurrentState == TaskState.Running && !NodeFitness.IsLost(state, task))
+            if (task.Status.CurrentState == TaskState.Running && !NodeFitness.IsNodeLost(state, task))
                 running.Add(task.SlotKey);
             completed += task.Status.State == TaskState.Complete ? 1UL : 0;
         }

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>Prevents privilege escalation. To control a service (change it or exec into it), a caller must hold the
 /// host permissions that the service needs, such as for bind mounts, and those of its service account.</summary>
-/// <remarks>The checks extend to linked services. A "sharer" uses the volumes or network of a "source", as with
+/// <remarks>The checks extend to linked services. A "dependent" uses the volumes or network of a "source", as with
 /// Docker's <c>--volumes-from</c> or <c>--network container:</c>. A spec's restrictions record the host permissions
 /// that its author lacked.</remarks>
 internal static class ServicePrivileges
@@ -35,7 +35,7 @@ internal static class ServicePrivileges
                 case { Value: ServiceHook hook, BasedOn: 0 }: // BasedOn is 0 for a creation
                     RequireControl(manager, state, state.Service(hook.ServiceId)!, withFinishedTasks: true);
                     break;
-                case { Value: SwarmNetwork network, BasedOn: 0 } when HostNeeds.Of(network.Spec) is { } need:
+                case { Value: SwarmNetwork network, BasedOn: 0 } when HostPermissions.Of(network.Spec) is { } need:
                     manager.Require(need.Permission, $"it is needed to create {need.Setting}");
                     break;
             }
@@ -74,7 +74,7 @@ internal static class ServicePrivileges
         var callerRestrictions =
             isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
         var restrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
-        // Once access control is set up, even a caller that skips the checks must not give a sharer new access.
+        // Once access control is set up, even a caller that skips the checks must not give a dependent new access.
         var hasChecks = isChecked || state.Access is not null;
         if (hasChecks && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
         {
@@ -102,7 +102,7 @@ internal static class ServicePrivileges
             ? changes.Add(added)
             : changes;
 
-    /// <summary>Rejects a write that gives an untrusted sharer new access. No precondition can require that a sharer or
+    /// <summary>Rejects a write that gives an untrusted dependent new access. No precondition can require that a dependent or
     /// source does not exist, so concurrent writes are serialized by a no-op update of the access settings.</summary>
     /// <returns>that update; null if it is not needed</returns>
     private static Change? AdmitSharing(
@@ -112,7 +112,7 @@ internal static class ServicePrivileges
             return null;
         var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
         if (gainsAccess)
-            RequireTrustedSharers(manager.Caller, state, next);
+            RequireTrustedDependents(manager.Caller, state, next);
         return gainsAccess || (callerRestrictions != HostRestrictions.None && AddsSource(old, next))
             ? Change.Update(access)
             : null;
@@ -135,10 +135,10 @@ internal static class ServicePrivileges
     private static bool IsUnprivileged(StateSnapshot state, Service created, int? apiPort) =>
         ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
         && !state.Claims.StartingWith(Claim.OnSharedService(created.Namespace, created.Spec.Name)).Any()
-        && !HostNeeds.Of(created.Spec, state, apiPort).Any();
+        && !HostPermissions.Of(created.Spec, state, apiPort).Any();
 
     /// <summary>Whether the write adds a source, or keeps one on a service that had no restrictions before. A
-    /// concurrent write to that source would not see this restricted sharer yet.</summary>
+    /// concurrent write to that source would not see this restricted dependent yet.</summary>
     private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
         old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
 
@@ -152,7 +152,7 @@ internal static class ServicePrivileges
         });
 
     /// <summary>Requires the permissions of the service and of all linked services. Links count in both directions,
-    /// because a source controls the files and traffic of its sharers.</summary>
+    /// because a source controls the files and traffic of its dependents.</summary>
     public static void RequireControl(
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
@@ -160,7 +160,7 @@ internal static class ServicePrivileges
         if (caller.Has(SkipChecks))
             return;
         var group = ServiceReach.TransitiveClosure(
-            service, linked => ServiceReach.Sources(state, linked).Concat(ServiceReach.Sharers(state, linked)));
+            service, linked => ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
         foreach (var linked in group)
         {
             var subject = $"service {linked.Spec.Name}"
@@ -168,7 +168,7 @@ internal static class ServicePrivileges
             foreach (var spec in ServiceReach.SpecsInUse(state, linked))
             {
                 var owner = ReferenceEquals(spec, linked.Spec) ? subject : $"an older revision of {subject}";
-                Require(caller, spec, HostNeeds.Of(spec, state, manager.TlsPort), owner);
+                Require(caller, spec, HostPermissions.Of(spec, state, manager.TlsPort), owner);
                 if (state.AccountOf(spec) is { } account)
                     RoleBindings.RequireCallerHas(
                         caller, state, account.Bindings, $"{owner} has the service account {account.Name}");
@@ -180,7 +180,7 @@ internal static class ServicePrivileges
         }
     }
 
-    private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostNeed> needs, string subject)
+    private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostPermission> needs, string subject)
     {
         var ns = Namespaces.FromStored(spec.Namespace);
         foreach (var need in needs)
@@ -194,23 +194,23 @@ internal static class ServicePrivileges
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
-            from linked in ServiceReach.TransitiveClosure(service, sharer => ServiceReach.Sources(state, sharer))
-            from access in HostNeeds.Of(linked.Spec, state, apiPort).Select(need => need.Kind)
+            from linked in ServiceReach.TransitiveClosure(service, dependent => ServiceReach.SharedServicesOf(state, dependent))
+            from access in HostPermissions.Of(linked.Spec, state, apiPort).Select(need => need.Kind)
                 .Append(state.AccountOf(linked.Spec)?.Id ?? "")
             where access.Length > 0
             select access;
     }
 
-    /// <summary>Rejects untrusted sharers, which would inherit the service's new access without any check.</summary>
-    private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
+    /// <summary>Rejects untrusted dependents, which would inherit the service's new access without any check.</summary>
+    private static void RequireTrustedDependents(Caller caller, StateSnapshot state, Service service)
     {
-        var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.Sharers(state, source));
-        // A restricted sharer is trusted only if the caller wrote all its revisions.
-        foreach (var sharer in group.Skip(1))
-            if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
-                && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.Author == caller.Name) != sharer.Revision)
-                throw ApiException.Conflict($"service {sharer.Spec.Name} shares the network or volumes of "
+        var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.DependentTasks(state, source));
+        // A restricted dependent is trusted only if the caller wrote all its revisions.
+        foreach (var dependent in group.Skip(1))
+            if (ServiceReach.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
+                && (ulong)state.RevisionsOf(dependent.Id).Count(stored => stored.Author == caller.Name) != dependent.Revision)
+                throw ApiException.Conflict($"service {dependent.Spec.Name} shares the network or volumes of "
                     + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
-                    + $"permissions wrote it: remove {sharer.Spec.Name} first");
+                    + $"permissions wrote it: remove {dependent.Spec.Name} first");
     }
 }

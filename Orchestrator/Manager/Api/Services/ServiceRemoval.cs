@@ -16,7 +16,7 @@ internal static class ServiceRemoval
     {
         var service = Lookups.Service(state, name);
         foreach (var task in state.TasksOf(service.Id).Values)
-            if (VolumeLocks.RestoredBy(state, task) is { } copy)
+            if (VolumeLocks.DumpTargetOf(state, task) is { } copy)
                 throw ApiException.Conflict(
                     $"{VolumeLocks.ReasonOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
                     + "wait, or cancel the restore with swarmnet volume backup --cancel "

@@ -104,7 +104,7 @@ internal static class ServiceWrites
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
         service = PullCredentials.WithLegacyLoginCopy(state, service);
-        if (!ServiceClaims.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
+        if (!ServiceAllocator.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
             throw AllocationError(state, service, problem);
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
             throw ApiException.Bad(certificate);

@@ -73,8 +73,8 @@ internal sealed class TaskMapper(StateSnapshot state)
         Restarting = task.Status.Details.Kind == TaskErrorKind.Restarting ? true : null,
         Notice = Wire.OrNull(Notice(task, stopBlocker)),
         UploadsNotApplied = stopBlocker is null
-            && (task.Status.HasUnappliedUploads || ReleasedTexts.HasUnappliedUploads(task.Status)) ? true : null,
-        Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. UnsavedData.WarningsOf(state, task)],
+            && (task.Status.HasUnappliedUploads || LegacyMessages.HasUnappliedUploads(task.Status)) ? true : null,
+        Warnings = task.Status.ImageVolumes.IsEmpty ? null : [.. AnonymousVolumeWarnings.WarningsOf(state, task)],
         StopBlockedBy = stopBlocker,
         Primary = IsPrimary(task),
         ContainerStatus = task.Status.Container is { } container
@@ -124,7 +124,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             notice = "also passes the role probe, but only one task is the primary";
         if (task.Status.ImageVolumes.IsEmpty)
             return notice;
-        return string.Join("; ", UnsavedData.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
+        return string.Join("; ", AnonymousVolumeWarnings.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
     }
 
     private string? NodeDownReason(ServiceTask task) =>

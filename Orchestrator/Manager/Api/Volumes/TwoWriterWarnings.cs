@@ -28,7 +28,7 @@ internal static class TwoWriterWarnings
     }
 
     private static bool IsRemoteVolume(Mount mount) => mount.Type == MountType.Volume
-        && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BoundPath(mount.Volume?.Driver) is null;
+        && !VolumeMounts.IsLocal(mount) && VolumeDrivers.BindPathOf(mount.Volume?.Driver) is null;
 
     /// <summary>A source that is templated with the task's ID or name gives each task its own data.</summary>
     private static bool IsSharedData(Mount mount) => MountSources.MayContainData(mount.Source)

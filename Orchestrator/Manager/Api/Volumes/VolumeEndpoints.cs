@@ -102,7 +102,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var manager = RequireManager(http);
         var (state, name) = (manager.State, EngineNameOf(http, manager));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value))
-            .FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
+            .FirstOrDefault() ?? throw VolumeErrors.NotFound(name);
         if (new PendingReports(state, manager.Time.GetUtcNow()).UnreportedNodes is { Length: > 0 } nodes)
             volume.UnreportedNodes = [.. nodes.Select(node => node.Description.Hostname)];
         return Respond.JsonAsync(http, WithBackupStatus(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
@@ -131,7 +131,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var name = SlotTemplates.Normalize(http.RouteText("name"));
         var problem = BackupPolicy.IsTemplate(name)
-            ? VolumeRefusals.TemplateProblem(manager.State, manager.Namespace, name)
+            ? VolumeErrors.TemplateProblem(manager.State, manager.Namespace, name)
             : EngineNames.ProblemOf(manager.Namespace, name);
         return problem is null ? EngineNames.Of(manager.Namespace, name) : throw ApiException.Bad(problem);
     }

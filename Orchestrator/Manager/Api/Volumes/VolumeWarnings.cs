@@ -64,7 +64,7 @@ internal static class VolumeWarnings
     }
 
     private static IEnumerable<string> OfRestoresInProgress(StateSnapshot state, Service service) =>
-        state.TasksOf(service.Id).Values.Select(task => VolumeLocks.RestoredBy(state, task)).OfType<Volume>()
+        state.TasksOf(service.Id).Values.Select(task => VolumeLocks.DumpTargetOf(state, task)).OfType<Volume>()
             .Select(copy => $"{VolumeLocks.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
                 + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
 

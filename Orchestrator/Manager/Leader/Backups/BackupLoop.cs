@@ -80,7 +80,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
             }
             else if (runs.GetValueOrDefault(id) is not { Error.Length: 0 }) // the run is gone or has an error
                 await worker.Lifetime.CancelAsync();
-        foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_workers.ContainsKey(run.Id)))
+        foreach (var run in runs.Values.Where(run => BackupPlanner.NeedsWorker(run) && !_workers.ContainsKey(run.Id)))
         {
             if (run.Group.Length > 0
                 && _workers.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxGroupWorkers)

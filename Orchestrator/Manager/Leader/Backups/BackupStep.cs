@@ -42,10 +42,10 @@ internal sealed class BackupStep(
             if (run.IsCluster)
                 return await Send(WriteClusterAsync, output: null, ct);
             // UndoSettings is set for the dump that is taken before a restore, so that the restore can be undone.
-            var dump = CommandOf(call.UndoSettings ?? run.Settings);
+            var dump = CommandOf(call.SafetyDumpSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, output: null, ct));
         }
-        catch (StorageException e) when (call.UndoSettings is not null)
+        catch (StorageException e) when (call.SafetyDumpSettings is not null)
         {
             return new ResticResult { Error = e.Message }; // the restore proceeds without that dump
         }

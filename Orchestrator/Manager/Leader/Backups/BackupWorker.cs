@@ -102,7 +102,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private BackupRun? FindPendingRun(StateSnapshot state)
     {
         var run = state.All(StoredKinds.BackupRuns).GetValueOrDefault(id);
-        return run is not null && run.Phase == phase && BackupPlanner.HasStep(run) ? run : null;
+        return run is not null && run.Phase == phase && BackupPlanner.NeedsWorker(run) ? run : null;
     }
 
     private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(

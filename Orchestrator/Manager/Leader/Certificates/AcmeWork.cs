@@ -67,7 +67,7 @@ internal sealed partial class AcmeWork(
         if (error.Type == "accountDoesNotExist" && StoredAccount is { } lost)
             await context.ProposeAsync([Change.Update(lost with { Url = "" })], ct);
         var hint = error.IsValidation ? await SelfCheckAsync(host, ct) : null;
-        await UpdateAsync(host, stored => CertificateRows.Failed(stored, error, hint, settings, context.Now), ct);
+        await UpdateAsync(host, stored => CertificateTransitions.Failed(stored, error, hint, settings, context.Now), ct);
     }
 
     /// <summary>Asks the CA when to renew the certificate (ACME Renewal Information, ARI).</summary>
@@ -123,7 +123,7 @@ internal sealed partial class AcmeWork(
         var replaces = client.HasRenewalInfo && cert.Current is { } old && old.Origin == settings.DirectoryUrl
             && old.NotAfter > context.Now ? RenewalWindows.IdOf(old) : null;
         if (!await UpdateAsync(cert.Host, stored => stored.Order is null && stored.Current == cert.Current
-            ? CertificateRows.WithAttempt(stored, context.Now)
+            ? CertificateTransitions.WithAttempt(stored, context.Now)
             : null, ct))
             return;
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -158,7 +158,7 @@ internal sealed partial class AcmeWork(
         return UpdateAsync(cert.Host, stored =>
             (stored.Order == order || (stored.Order is null && stored.Current == cert.Current))
             && CertificateSources.DnsRefusal(settings, cert.Host, stored.Namespace) is null
-                ? CertificateRows.Issued(stored, issued)
+                ? CertificateTransitions.Issued(stored, issued)
                 : null, ct);
     }
 

@@ -91,13 +91,13 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         try
         {
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            return CertificateRows.Issued(cert, PemCertificate.Parse(InternalAuthority.Issue(ca, cert.Host, key, now))
+            return CertificateTransitions.Issued(cert, PemCertificate.Parse(InternalAuthority.Issue(ca, cert.Host, key, now))
                 .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem()));
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException or InvalidDataException)
         {
             var error = new AcmeException($"the internal CA cannot sign the certificate: {e.Message}");
-            return CertificateRows.Failed(cert, error, null, settings, now);
+            return CertificateTransitions.Failed(cert, error, null, settings, now);
         }
     }
 

@@ -36,11 +36,11 @@ internal sealed class CertificatePlan
         var records = state.All(StoredKinds.Certificates);
         foreach (var record in records.Values)
             _recentOrderCounts[record.Namespace] = _recentOrderCounts.GetValueOrDefault(record.Namespace)
-                + CertificateRows.RecentAttempts(record, now).Count();
+                + CertificateTransitions.RecentAttempts(record, now).Count();
         foreach (var (host, demand) in demands)
         {
             var old = records.GetValueOrDefault(host);
-            var next = CertificateRows.Reconcile(
+            var next = CertificateTransitions.Reconcile(
                 old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, demand, _settings, now);
             if (old is null)
                 Changes.Add(Change.Create(next));
@@ -86,7 +86,7 @@ internal sealed class CertificatePlan
 
     private void AddInternalWork(DomainCertificate record)
     {
-        if (!CertificateRows.NeedsCertificate(record, _now))
+        if (!CertificateTransitions.NeedsCertificate(record, _now))
             WakeAt(record.Current!.RenewAt);
         else if (record.Failure?.RetryAt > _now)
             WakeAt(record.Failure.RetryAt);
@@ -96,7 +96,7 @@ internal sealed class CertificatePlan
 
     private void AddAcmeWork(DomainCertificate record)
     {
-        if (CertificateRows.NeedsOrder(record, _settings, _now))
+        if (CertificateTransitions.NeedsOrder(record, _settings, _now))
         {
             if (CertificateSources.StagingRefusal(_settings, record, _now) is null)
                 AddOrder(record);
@@ -128,7 +128,7 @@ internal sealed class CertificatePlan
         else
         {
             WakeAt(_now + TimeSpan.FromMinutes(1));
-            var next = CertificateRows.AtOrderLimit(record, limit, _now);
+            var next = CertificateTransitions.AtOrderLimit(record, limit, _now);
             if (next != record)
                 Update(next);
         }
@@ -149,7 +149,7 @@ internal sealed class CertificatePlan
     }
 
     private bool IsExemptFromLimit(DomainCertificate record) => record.Order is not null // an open order is continued
-        || (IsRenewal(record) && CertificateRows.RecentAttempts(record, _now).Count() < ExemptRenewalOrders);
+        || (IsRenewal(record) && CertificateTransitions.RecentAttempts(record, _now).Count() < ExemptRenewalOrders);
 
     private bool IsRenewal(DomainCertificate record) =>
         record.Current is { Source: CertificateSource.Acme } current && current.RenewAt <= _now;
@@ -161,7 +161,7 @@ internal sealed class CertificatePlan
         foreach (var old in records.OrderByDescending(record => record.Current?.Source == CertificateSource.Acme)
             .ThenByDescending(record => record.Current?.NotAfter))
         {
-            var next = CertificateRows.Unused(old);
+            var next = CertificateTransitions.Unused(old);
             if (!hasNamespace && next.Spare is { } spare) // an ACME certificate that another source replaced
                 next = next with { Current = spare, Spare = null };
             var keepUntil = hasNamespace ? KeepUntil(next, kept < MaxUnused) : KeepOrphanUntil(next, kept < MaxUnused);
@@ -190,7 +190,7 @@ internal sealed class CertificatePlan
         // A record with recent orders is kept, or removing services would reset the namespace's rate limit.
         DateTimeOffset?[] deadlines =
         [
-            record.Attempts.IsEmpty ? null : record.Attempts[^1] + CertificateRows.AttemptWindow,
+            record.Attempts.IsEmpty ? null : record.Attempts[^1] + CertificateTransitions.AttemptWindow,
             isUnderLimit ? keptUntil : null,
             isUnderLimit ? record.Failure?.RetryAt : null,
         ];

@@ -169,7 +169,7 @@ internal sealed record ServiceRoutes
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
         // A database cluster's member gets no queueing: its peers may have to reach it before it can become healthy.
-        var queuesConnections = PlannedOutages.HoldsConnections(state, service)
+        var queuesConnections = PlannedOutages.QueuesConnections(state, service)
             && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty);
         return queuesConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
     }

@@ -42,7 +42,7 @@ internal static class AssignedVolumes
             };
         }
         // A database that is loading a restored dump must get no traffic.
-        return DumpLoads.HasWithheldPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
+        return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>

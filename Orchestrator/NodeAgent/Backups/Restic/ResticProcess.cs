@@ -40,7 +40,7 @@ internal sealed class ResticProcess(
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    public ResticMeter Meter { get; } = new();
+    public ResticProgress Meter { get; } = new();
 
     private string Cache => Path.Combine(home, "cache");
 
@@ -170,7 +170,7 @@ internal sealed class ResticProcess(
         var (lines, hasReadErrors) = (new Queue<string>(), false);
         await ResticRecordStream.ReadLinesAsync(process.Errors.BaseStream, raw =>
         {
-            if (ResticOutput.Parse(raw) is { Item: not null } error && deletedFiles?.Explains(error) == true)
+            if (ResticOutput.Parse(raw) is { Item: not null } error && deletedFiles?.IsHarmless(error) == true)
                 return;
             hasReadErrors |= raw.Contains("\"item\"", StringComparison.Ordinal); // the JSON field that names a file
             foreach (var line in ResticOutput.ErrorText(raw).Split('\n', StringSplitOptions.RemoveEmptyEntries))

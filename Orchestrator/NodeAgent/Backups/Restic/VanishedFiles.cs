@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Backups.Restic;
 internal sealed class VanishedFiles(string directory, DateTimeOffset startedAt)
 {
     /// <summary>Whether the error is harmless: it is about a deleted file, or from restic's size estimate.</summary>
-    public bool Explains(ResticLine error)
+    public bool IsHarmless(ResticLine error)
     {
         if (error.During == "scan")
             return true;

@@ -40,7 +40,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>
     /// <exception cref="NetworkException">the limits may not be in force; the next call starts over</exception>
     internal async Task ApplyAsync(
-        ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
+        ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
     {
         var desired = BucketsOf(tasks, mtu);
         if (!_hasLeftovers && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
@@ -91,7 +91,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     }
 
     private static Dictionary<IPAddress, ShapingDevices> DevicesByAddress(
-        ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local)
+        ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> local)
     {
         var devices = new Dictionary<IPAddress, ShapingDevices>();
         foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(local))
@@ -100,7 +100,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         return devices;
     }
 
-    private static Dictionary<string, string> BucketsOf(ImmutableArray<PolicedTask> tasks, int mtu)
+    private static Dictionary<string, string> BucketsOf(ImmutableArray<TaskWithPolicy> tasks, int mtu)
     {
         var buckets = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var task in tasks)

@@ -49,14 +49,14 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     /// <summary>Each service has sets of callers allowed on any port, caller and port pairs, and open ports.</summary>
     private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6", "open"];
 
-    internal static CallerFilter Of(NetworkView view, ImmutableArray<PolicedTask> tasks)
+    internal static CallerFilter Of(NetworkView view, ImmutableArray<TaskWithPolicy> tasks)
     {
         var filter = new CallerFilter(new(StringComparer.Ordinal), new(RuleElement.Order));
         var guarded = tasks.Where(task => task.Policy.RestrictsCallers).ToLookup(task => task.Service);
         if (guarded.Count == 0)
             return filter;
         var addresses = view.Tasks.Values
-            .SelectMany(PolicedTask.AddressesOf, (task, address) => (task.Service, Address: address))
+            .SelectMany(TaskWithPolicy.AddressesOf, (task, address) => (task.Service, Address: address))
             .ToLookup(pair => pair.Service, pair => pair.Address);
         foreach (var address in addresses.SelectMany(all => all))
             filter.Add("known", "", address, $"{address}");
@@ -66,7 +66,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     }
 
     /// <param name="callees">the service's local tasks</param>
-    private void AddService(string id, PolicedTask[] callees, ILookup<ServiceId, IPAddress> addresses)
+    private void AddService(string id, TaskWithPolicy[] callees, ILookup<ServiceId, IPAddress> addresses)
     {
         Services.Add(id);
         foreach (var address in callees.SelectMany(task => task.Addresses))

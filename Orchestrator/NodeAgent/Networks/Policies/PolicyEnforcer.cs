@@ -12,7 +12,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
 
     /// <summary>The nftables rules that were last applied; null if unknown.</summary>
     private CallerFilter? _applied;
-    private volatile PolicedTask[] _tasks = [];
+    private volatile TaskWithPolicy[] _tasks = [];
     private volatile string _bandwidthError = "";
 
     /// <summary>Why bandwidth limits are not in force on this node; empty if they are.</summary>
@@ -33,7 +33,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
             _applied = null;
             _shaper.Invalidate();
         }
-        var tasks = PolicedTask.AllOf(desired, [.. _tasks]);
+        var tasks = TaskWithPolicy.AllOf(desired, [.. _tasks]);
         _tasks = [.. tasks];
         var filter = CallerFilter.Of(desired.View, tasks);
         var changes = filter.ChangesSince(_applied);
@@ -57,7 +57,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
         try
         {
             var local = view.Tasks.Values.Where(task => task.Node == view.Self)
-                .Select(task => PolicedTask.AddressesOf(task).ToArray());
+                .Select(task => TaskWithPolicy.AddressesOf(task).ToArray());
             await _shaper.ApplyAsync([.. _tasks], local, mtu, ct);
             _bandwidthError = "";
         }

@@ -75,7 +75,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// <summary>Marks connections to a database's former primary, so that they are reset immediately.</summary>
     /// <param name="servers">the address of the current primary task, by the virtual IP that leads to it</param>
     /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
-    internal async Task RefuseOthersAsync(
+    internal async Task MarkFormerPrimaryFlowsAsync(
         string family, IReadOnlyDictionary<IPAddress, IPAddress> servers, CancellationToken ct)
     {
         if (servers.Count == 0)

@@ -33,7 +33,7 @@ internal sealed partial class ContainerCreator(
         var api = await client.NegotiateAsync(ct);
         var emulatesSubpaths = SubpathMounts.AreEmulated(task, api);
         var body = emulatesSubpaths
-            ? SubpathMounts.Map(task, api, Subpaths.PinDirectoryOf(task.Name))
+            ? SubpathMounts.Map(task, api, Subpaths.StagingDirectoryOf(task.Name))
             : ContainerMapper.Map(task, api);
         if (PushedReference.IsPushed(task.Container.Image)) // pushed to the nodes instead of a registry
             body.Image = PushedReference.InEngine(task.Container.Image);

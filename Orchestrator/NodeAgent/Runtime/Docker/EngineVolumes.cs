@@ -16,7 +16,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     public async Task<ImmutableArray<EngineVolume>> ListAsync(CancellationToken ct)
     {
         var listed = await client.RequestAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
-        return VolumeIdentityFile.WithinLimit(
+        return VolumeIdentityFile.TrimToSizeLimit(
         [
             .. (listed.Volumes ?? []).Where(volume => VolumeInventory.CanList(volume.Name)).Select(ToEngineVolume)
                 .OrderBy(volume => volume.Id.Length == 0).ThenBy(volume => volume.Name, StringComparer.Ordinal)

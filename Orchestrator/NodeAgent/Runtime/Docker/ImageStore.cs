@@ -164,17 +164,17 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         var used = await _engine.ListUsedAsync(ct);
         foreach (var unused in UnusedImages.Find(_records.Entries, listed, [.. needed, .. used]))
         {
-            if (unused.Entries.Any(record => time.GetUtcNow() - record.ArrivedAt < minAge)
-                || !shouldRemove(unused.Entries.Any(record => record.Pushed.Length > 0)))
+            if (unused.Records.Any(record => time.GetUtcNow() - record.ArrivedAt < minAge)
+                || !shouldRemove(unused.Records.Any(record => record.Pushed.Length > 0)))
                 continue;
             try
             {
                 if (await TryRemoveAsync(unused, ct))
-                    removed.AddRange(unused.Entries.Select(NameOf));
+                    removed.AddRange(unused.Records.Select(NameOf));
             }
             catch (RuntimeException e) when (e.Status() is not null)
             {
-                errors.Add($"{NameOf(unused.Entries[0])}: {e.Message}"); // one image must not block the others
+                errors.Add($"{NameOf(unused.Records[0])}: {e.Message}"); // one image must not block the others
             }
         }
         return new ImageReply { Removed = [.. removed], Error = string.Join("; ", errors.Take(5)) };
@@ -375,10 +375,10 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     private async Task<bool> TryRemoveAsync(UnusedImage unused, CancellationToken ct)
     {
-        var image = unused.Entries[0];
+        var image = unused.Records[0];
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(image.Name), ct);
         var current = _records.Entries.Where(record => record.Name == image.Name && record.Id == image.Id);
-        if (!current.SequenceEqual(unused.Entries))
+        if (!current.SequenceEqual(unused.Records))
             return false; // pushed again in the meantime
         if (image.Pushed.Length > 0)
             await _pins.WithoutPinAsync(image.Id, RemoveAsync, ct);
@@ -390,7 +390,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         {
             foreach (var name in unused.Names)
                 await _engine.RemoveAsync(name, ct);
-            _records.Remove(unused.Entries);
+            _records.Remove(unused.Records);
         }
     }
 

@@ -3,9 +3,9 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <param name="Entries">swarmnet's records of the image, all with the same name and ID</param>
+/// <param name="Records">swarmnet's records of the image, all with the same name and ID</param>
 /// <param name="Names">the tags, digests or ID to remove from the engine, in this order</param>
-internal sealed record UnusedImage(ImmutableArray<ImageRecord> Entries, ImmutableArray<string> Names);
+internal sealed record UnusedImage(ImmutableArray<ImageRecord> Records, ImmutableArray<string> Names);
 
 /// <summary>Image garbage collection. Considers only images that swarmnet pulled or a client pushed. Pure.</summary>
 internal static class UnusedImages

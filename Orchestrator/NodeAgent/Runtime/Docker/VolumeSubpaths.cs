@@ -21,7 +21,7 @@ internal sealed class VolumeSubpaths(string root)
     public IEnumerable<string> ContainerIds =>
         Directory.Exists(root) ? [.. Directory.EnumerateFiles(root).Select(path => Path.GetFileName(path))] : [];
 
-    public string PinDirectoryOf(string containerName) => Path.Combine(root, containerName);
+    public string StagingDirectoryOf(string containerName) => Path.Combine(root, containerName);
 
     /// <summary>Creates a container, and records its subpaths.</summary>
     /// <param name="isEmulated">true if the engine has no subpath support, so that staging mounts are needed</param>
@@ -37,7 +37,7 @@ internal sealed class VolumeSubpaths(string root)
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
         if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create(); // no subpaths, or the daemon cannot access them and leaves them to the engine
-        var staging = isEmulated ? PinDirectoryOf(task.Name) : ""; // an empty path means no staging mounts
+        var staging = isEmulated ? StagingDirectoryOf(task.Name) : ""; // an empty path means no staging mounts
         try
         {
             RejectOnIoError(() => CreatePlaceholders(staging, accessible.Length));

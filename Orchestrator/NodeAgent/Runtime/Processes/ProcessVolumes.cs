@@ -40,7 +40,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
         };
     }
 
-    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] : VolumeIdentityFile.WithinLimit(
+    internal ImmutableArray<EngineVolume> List() => !Directory.Exists(root) ? [] : VolumeIdentityFile.TrimToSizeLimit(
     [
         .. Directory.EnumerateDirectories(root).Select(path => Path.GetFileName(path)).Where(VolumeInventory.CanList)
             .Select(Find).OfType<EngineVolume>()

@@ -27,14 +27,14 @@ internal sealed class VolumeReceiver(
         var (roots, syncHandles) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
         try
         {
-            roots.AddRange(_directories.Select(TreeCalls.OpenRoot));
-            syncHandles.AddRange(roots.Select(TreeCalls.OpenForReading)); // syncfs needs a readable handle
+            roots.AddRange(_directories.Select(TreeSyscalls.OpenRoot));
+            syncHandles.AddRange(roots.Select(TreeSyscalls.OpenForReading)); // syncfs needs a readable handle
             CheckSpaceAndSendIndex(roots, start);
             for (var isFinal = false; !isFinal;)
             {
                 foreach (var root in roots)
                     isFinal = new TreeReceiver(root, channel.Reader, OnProgress).Run();
-                channel.KeepAliveDuring(() => syncHandles.ForEach(TreeCalls.FlushFileSystem));
+                channel.KeepAliveDuring(() => syncHandles.ForEach(TreeSyscalls.FlushFileSystem));
                 foreach (var volume in isFinal ? request.Volumes : [])
                     channel.Wait(host.LocateUnusedAsync(volume, ct)); // fails if a container uses the volume
                 channel.Send(Done);

@@ -47,7 +47,7 @@ internal sealed class VolumeSender(
         using var summary = new TreeSummary();
         foreach (var volume in volumes)
         {
-            using var root = TreeCalls.OpenRoot(channel.Wait(host.LocateAsync(volume, ct)));
+            using var root = TreeSyscalls.OpenRoot(channel.Wait(host.LocateAsync(volume, ct)));
             summary.AddTree(root, ReportBytesRead);
         }
         // The index files must fit on the daemon's disk, because a full disk would stop the daemon.
@@ -65,7 +65,7 @@ internal sealed class VolumeSender(
         var pass = new TreePass(host.Clock, ReportBytesRead) { IsFinal = isFinal };
         foreach (var volume in volumes)
         {
-            using var root = TreeCalls.OpenRoot(
+            using var root = TreeSyscalls.OpenRoot(
                 channel.Wait(isFinal ? host.LocateUnusedAsync(volume, ct) : host.LocateAsync(volume, ct)));
             using var sender = new TreeSender(new TreeIndex(reader), index, channel.Writer, pass);
             sender.Run(root);

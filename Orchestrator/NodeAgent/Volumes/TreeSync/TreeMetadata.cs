@@ -18,7 +18,7 @@ internal static class TreeMetadata
         writer.WriteTime(status.Stamp.Modified);
         // ACLs come last, because they may take away the write permission needed to set other attributes.
         foreach (var name in NamesOf(file, buffer).OrderBy(IsAcl))
-            if (TreeCalls.GetAttribute(file, name, buffer) is { } value)
+            if (TreeSyscalls.GetAttribute(file, name, buffer) is { } value)
             {
                 writer.WriteText(name);
                 writer.WriteBlob(value);
@@ -30,26 +30,26 @@ internal static class TreeMetadata
     {
         var (mode, user, group) = (reader.ReadUInt32(), reader.ReadUInt32(), reader.ReadUInt32());
         var (accessed, modified) = (reader.ReadTime(), reader.ReadTime());
-        var status = TreeCalls.StatusOf(file);
+        var status = TreeSyscalls.StatusOf(file);
         if (status.Type != (mode & TreeStatus.TypeMask))
             throw TreeWire.Invalid("the metadata is for another type of file");
         // Set the owner first, because chown clears the set-user-ID bit and file capabilities.
         if ((status.User, status.Group) != (user, group))
-            TreeCalls.SetOwner(file, user, group);
+            TreeSyscalls.SetOwner(file, user, group);
         // Remove the existing attributes, including any ACL that a new file inherited from its directory.
         foreach (var name in NamesOf(file, buffer))
-            TreeCalls.RemoveAttribute(file, name);
+            TreeSyscalls.RemoveAttribute(file, name);
         for (var count = 0; reader.ReadText() is { Length: > 0 } name; count++)
-            TreeCalls.SetAttribute(file, name, IsCopied(name) && count < MaxAttributes
+            TreeSyscalls.SetAttribute(file, name, IsCopied(name) && count < MaxAttributes
                 ? reader.ReadBlob()
                 : throw TreeWire.Invalid("an extended attribute is not allowed"));
         if (status.Type != TreeStatus.SymbolicLink)
-            TreeCalls.SetMode(file, mode);
-        TreeCalls.SetTimes(file, accessed, modified);
+            TreeSyscalls.SetMode(file, mode);
+        TreeSyscalls.SetTimes(file, accessed, modified);
     }
 
     private static IEnumerable<string> NamesOf(SafeFileHandle file, byte[] buffer) =>
-        TreeCalls.ListAttributes(file, buffer).Where(IsCopied);
+        TreeSyscalls.ListAttributes(file, buffer).Where(IsCopied);
 
     private static bool IsAcl(string name) => name.StartsWith(AclPrefix, StringComparison.Ordinal);
 

@@ -62,7 +62,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
                 if (StatusOf(parent, name)?.Type != TreeStatus.Directory)
                 {
                     Delete(parent, name, _path.Count);
-                    TreeCalls.CreateDirectory(parent, name);
+                    TreeSyscalls.CreateDirectory(parent, name);
                 }
                 using (var directory = Open(parent, name, TreeStatus.Directory))
                     ApplyDirectory(directory);
@@ -89,11 +89,11 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
 
     private void CreateFile(SafeFileHandle parent, string name)
     {
-        using var content = TreeCalls.TryCreateFile(parent, name);
+        using var content = TreeSyscalls.TryCreateFile(parent, name);
         if (content is null)
         {
             Delete(parent, name, _path.Count);
-            TreeCalls.CreateNode(parent, name, TreeStatus.RegularFile, 0);
+            TreeSyscalls.CreateNode(parent, name, TreeStatus.RegularFile, 0);
             PatchFile(parent, name);
             return;
         }
@@ -105,7 +105,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
     {
         using var file = Open(parent, name, TreeStatus.RegularFile);
         GrantOwnerAccess(file);
-        using var content = TreeCalls.OpenForWriting(file);
+        using var content = TreeSyscalls.OpenForWriting(file);
         ApplyContent(content);
     }
 
@@ -117,16 +117,16 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
             dirtyBytes += ApplyBlock(operation, content);
             if (dirtyBytes < WriteBackBytes)
                 continue;
-            TreeCalls.BeginWriteBack(content);
+            TreeSyscalls.BeginWriteBack(content);
             dirtyBytes = 0;
         }
         var size = input.ReadInt64();
-        if (size != TreeCalls.StatusOf(content).Stamp.Size)
+        if (size != TreeSyscalls.StatusOf(content).Stamp.Size)
             RandomAccess.SetLength(content, size);
         TreeMetadata.Apply(input, content, _buffer);
         // Small files are left to the flush, which merges their writes.
         if (dirtyBytes > TreeWire.BlockBytes)
-            TreeCalls.BeginWriteBack(content);
+            TreeSyscalls.BeginWriteBack(content);
     }
 
     /// <returns>the bytes written; 0 for a punched hole</returns>
@@ -143,7 +143,7 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         }
         else if (operation != TreeOperation.Punch)
             throw TreeWire.Invalid("an instruction is unknown");
-        else if (TreeCalls.PunchHole(content, offset, block.Length))
+        else if (TreeSyscalls.PunchHole(content, offset, block.Length))
             return 0;
         else
             block.Clear(); // no hole could be punched, so zeros are written
@@ -157,9 +157,9 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         var (type, device, target) = (input.ReadUInt32() & TreeStatus.TypeMask, input.ReadUInt64(), input.ReadText());
         Delete(parent, name, _path.Count);
         if (type == TreeStatus.SymbolicLink)
-            TreeCalls.CreateSymbolicLink(parent, name, target);
+            TreeSyscalls.CreateSymbolicLink(parent, name, target);
         else
-            TreeCalls.CreateNode(parent, name, type, device);
+            TreeSyscalls.CreateNode(parent, name, type, device);
         using var file = Open(parent, name, type);
         TreeMetadata.Apply(input, file, _buffer);
     }
@@ -176,45 +176,45 @@ internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Acti
         else if (StatusOf(parent, name) is not { } link || link.Identity != StatusOf(directory, next)?.Identity)
         {
             Delete(parent, name, _path.Count);
-            TreeCalls.CreateHardLink(parent, name, directory, next);
+            TreeSyscalls.CreateHardLink(parent, name, directory, next);
         }
     }
 
     private void Delete(SafeFileHandle parent, string name, int depth)
     {
-        using var file = TreeCalls.Find(parent, name);
+        using var file = TreeSyscalls.Find(parent, name);
         if (file is null)
             return;
         TreeWire.RequireDepth(depth);
         progress(0);
-        var isDirectory = TreeCalls.StatusOf(file).Type == TreeStatus.Directory;
+        var isDirectory = TreeSyscalls.StatusOf(file).Type == TreeStatus.Directory;
         if (isDirectory)
         {
             GrantOwnerAccess(file);
-            foreach (var child in TreeCalls.List(file))
+            foreach (var child in TreeSyscalls.List(file))
                 Delete(file, child, depth + 1);
         }
-        TreeCalls.Unlink(parent, name, isDirectory);
+        TreeSyscalls.Unlink(parent, name, isDirectory);
     }
 
     /// <summary>Lets a non-root daemon write to a read-only file. The sender's mode is applied afterwards.</summary>
     private static void GrantOwnerAccess(SafeFileHandle file)
     {
-        var mode = TreeCalls.StatusOf(file).Mode;
+        var mode = TreeSyscalls.StatusOf(file).Mode;
         if ((mode & TreeStatus.OwnerAccess) != TreeStatus.OwnerAccess)
-            TreeCalls.SetMode(file, mode | TreeStatus.OwnerAccess);
+            TreeSyscalls.SetMode(file, mode | TreeStatus.OwnerAccess);
     }
 
     private static TreeStatus? StatusOf(SafeFileHandle parent, string name)
     {
-        using var file = TreeCalls.Find(parent, name);
-        return file is null ? null : TreeCalls.StatusOf(file);
+        using var file = TreeSyscalls.Find(parent, name);
+        return file is null ? null : TreeSyscalls.StatusOf(file);
     }
 
     private static SafeFileHandle Open(SafeFileHandle parent, string name, uint type)
     {
-        var file = TreeCalls.Find(parent, name);
-        if (file is not null && TreeCalls.StatusOf(file).Type == type)
+        var file = TreeSyscalls.Find(parent, name);
+        if (file is not null && TreeSyscalls.StatusOf(file).Type == type)
             return file;
         file?.Dispose();
         throw new IOException("the file is missing from the copy, or has another type");

@@ -43,8 +43,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     {
         try
         {
-            var status = TreeCalls.StatusOf(root);
-            _tracksMappedWrites = TreeCalls.TracksMappedWrites(root);
+            var status = TreeSyscalls.StatusOf(root);
+            _tracksMappedWrites = TreeSyscalls.TracksMappedWrites(root);
             _summary.Add(0, "", status);
             VisitChildren(root);
             CloseDirectory(root, status);
@@ -63,7 +63,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private void VisitChildren(SafeFileHandle directory)
     {
         var depth = _path.Count + 1;
-        foreach (var name in TreeCalls.List(directory))
+        foreach (var name in TreeSyscalls.List(directory))
         {
             while (old.Entry.Depth == depth && string.CompareOrdinal(old.Entry.Name, name) < 0)
                 SendDeletion();
@@ -71,7 +71,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             TreeWire.RequireDepth(depth);
             pass.Progress(0);
             // If the file has just vanished, its old entry remains, and a later call of SendDeletion removes it.
-            using (var file = TreeCalls.Find(directory, name))
+            using (var file = TreeSyscalls.Find(directory, name))
                 if (file is not null)
                     Visit(file, name, depth);
             _path.RemoveAt(depth - 1);
@@ -89,7 +89,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     private void Visit(SafeFileHandle file, string name, int depth)
     {
         var cutoff = pass.Clock.GetUtcNow() - pass.MinStampAge;
-        var status = TreeCalls.StatusOf(file);
+        var status = TreeSyscalls.StatusOf(file);
         _summary.Add(depth, name, status);
         var linkTarget = status.Type == TreeStatus.Directory ? null : FirstLinkOf(status);
         var kind = linkTarget is not null ? TreeEntryKind.Link : KindOf(status);
@@ -164,7 +164,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         WriteOperation(TreeOperation.Special, _path[^1], _path.Count);
         output.Write(status.Type);
         output.Write(status.Device);
-        output.WriteText(status.Type == TreeStatus.SymbolicLink ? TreeCalls.ReadLink(file, _buffer) : "");
+        output.WriteText(status.Type == TreeStatus.SymbolicLink ? TreeSyscalls.ReadLink(file, _buffer) : "");
         TreeMetadata.Send(output, file, status, _buffer);
     }
 
@@ -180,10 +180,10 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
 
     private void SendFile(SafeFileHandle file, TreeStatus status, bool wasSent, bool isReliable)
     {
-        using var content = TreeCalls.OpenForReading(file);
+        using var content = TreeSyscalls.OpenForReading(file);
         // After the writeback, a write through mmap causes a page fault, which updates the file's timestamps.
         if (isReliable)
-            TreeCalls.WriteBack(content);
+            TreeSyscalls.WriteBack(content);
         WriteOperation(wasSent ? TreeOperation.Patch : TreeOperation.Create, _path[^1], _path.Count);
         foreach (var block in ReadBlocks(content, status.Stamp.Size))
         {
@@ -206,7 +206,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     /// <summary>Reads each block into the buffer. Blocks end at holes and at multiples of the block size.</summary>
     private IEnumerable<TreeBlock> ReadBlocks(SafeFileHandle content, long size)
     {
-        for (long offset = 0; offset < size && TreeCalls.NextExtent(content, offset) is var (start, end);)
+        for (long offset = 0; offset < size && TreeSyscalls.NextExtent(content, offset) is var (start, end);)
             for (offset = start; offset < Math.Min(end, size);)
             {
                 var toRead = Math.Min(Math.Min(end, size) - offset, _buffer.Length - (offset % _buffer.Length));

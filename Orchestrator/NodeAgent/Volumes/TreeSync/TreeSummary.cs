@@ -36,11 +36,11 @@ internal sealed class TreeSummary : IDisposable
     {
         progress(0);
         TreeWire.RequireDepth(depth);
-        var status = TreeCalls.StatusOf(file);
+        var status = TreeSyscalls.StatusOf(file);
         Add(depth, name, status);
-        foreach (var childName in status.Type == TreeStatus.Directory ? TreeCalls.List(file) : [])
+        foreach (var childName in status.Type == TreeStatus.Directory ? TreeSyscalls.List(file) : [])
         {
-            using var child = TreeCalls.Find(file, childName);
+            using var child = TreeSyscalls.Find(file, childName);
             if (child is not null)
                 AddTree(child, depth + 1, childName, progress);
         }

@@ -115,10 +115,10 @@ internal sealed class BackupChecker(DataScenario scenario)
         if (run.Namespace.Length > 0)
             scenario.Count(Effect.RestoreInNamespace);
         scenario.Count(run.Settings.Command.IsEmpty ? Effect.FileRestore : Effect.DumpRestore);
-        if (run is { LoadsNewCopy: true, CopiesFiles: false })
+        if (run is { LoadsIntoNewVolume: true, CopiesFiles: false })
             scenario.Count(Effect.DumpRestoreOfLostVolume);
-        if (run.Settings.Command.IsEmpty || run.LoadsNewCopy)
-            scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content, run.LoadsNewCopy ? run.NodeId : null);
+        if (run.Settings.Command.IsEmpty || run.LoadsIntoNewVolume)
+            scenario.Writes.Replace(before, snapshot.Volume, snapshot.Content, run.LoadsIntoNewVolume ? run.NodeId : null);
         if (scenario.Cluster.IsHealed)
             _restoredAfterHealing.Add(snapshot.Volume);
     }

@@ -39,7 +39,7 @@ internal sealed class BackupWork(DataScenario scenario, Office office)
                 node.Close();
                 _steps.Remove(id);
             }
-        foreach (var run in Runs.Values.Where(run => BackupPlanner.HasStep(run) && !_steps.ContainsKey(run.Id)))
+        foreach (var run in Runs.Values.Where(run => BackupPlanner.NeedsWorker(run) && !_steps.ContainsKey(run.Id)))
             Attempt(run, _steps[run.Id] = new NodeConnection(scenario, office, run.NodeId!.Value));
     }
 
@@ -96,7 +96,7 @@ internal sealed class BackupWork(DataScenario scenario, Office office)
     /// <summary>Decides again until the write is accepted, or the run has left the phase.</summary>
     private void Write(BackupRun run, Func<BackupRun, ImmutableArray<Change>> decide, Action done)
     {
-        if (!Runs.TryGetValue(run.Id, out var latest) || latest.Phase != run.Phase || !BackupPlanner.HasStep(latest))
+        if (!Runs.TryGetValue(run.Id, out var latest) || latest.Phase != run.Phase || !BackupPlanner.NeedsWorker(latest))
         {
             _steps.Remove(run.Id);
             return;

@@ -78,7 +78,7 @@ internal sealed class SwarmRollbackPlan
         foreach (var service in cutOver)
             AddStep(service);
         AddServiceFindings(cutOver, notCutOver: state.ServicesOf(units).Except(cutOver));
-        Findings.AddRange(SwarmnetLeftovers(state.New).Where(leftover => leftover.IsStuck)
+        Findings.AddRange(RemainingSwarmnetTasks(state.New).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(string.Join(", ", Units), leftover.Text)));
         AddLinkFindings();
         Findings = [.. Findings.Distinct()];
@@ -97,12 +97,12 @@ internal sealed class SwarmRollbackPlan
         && (node.Spec.Availability == "active" || node.Spec.Labels?.ContainsKey(ObjectPlan.PausedLabel) == true);
 
     /// <summary>Finds a swarmnet service that the plan would not remove, so that both systems would run it.</summary>
-    public ServiceDto? Unplanned(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
+    public ServiceDto? FindUnplannedService(IEnumerable<ServiceDto> services) => services.FirstOrDefault(service =>
         Services.Exists(step => step.Old.Name == service.Spec.Name)
         && ServicesToRemove.All(item => item.Id != service.Id));
 
     /// <summary>The swarmnet tasks and containers that may still write data, in a refreshed cluster state.</summary>
-    public IEnumerable<Leftover> SwarmnetLeftovers(NewCluster cluster)
+    public IEnumerable<Leftover> RemainingSwarmnetTasks(NewCluster cluster)
     {
         var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
         var names = Services.Select(step => step.Old.Name).ToHashSet();
@@ -115,7 +115,7 @@ internal sealed class SwarmRollbackPlan
 
     /// <summary>The tasks that an interrupted cutover is still stopping. A rollback now would duplicate them.</summary>
     /// <remarks>Unreachable nodes do not delay the rollback here, because swarmnet never ran the service.</remarks>
-    public IEnumerable<Leftover> SwarmLeftovers(OldSwarm old, HostContainers engines)
+    public IEnumerable<Leftover> RemainingSwarmTasks(OldSwarm old, HostContainers engines)
     {
         var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
         return new Leftovers(old.Nodes, engines, _state.HostOf, _ => true).Of(

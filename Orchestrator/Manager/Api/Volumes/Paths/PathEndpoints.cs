@@ -66,7 +66,7 @@ internal sealed class PathEndpoints(ApiContext context)
     private async Task SearchAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        manager.Require(new Permission(Verb.Use, HostNeeds.Mount), "the search reads the nodes' file systems");
+        manager.Require(new Permission(Verb.Use, HostPermissions.Mount), "the search reads the nodes' file systems");
         ImmutableArray<string> paths = [.. http.Request.Query["path"].OfType<string>()];
         if (paths.IsEmpty || !paths.All(path => path.StartsWith('/')))
             throw ApiException.Bad("path: expected one or more absolute paths");

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>Derives structured fields from legacy status messages, as released up to version 0.4. No other code parses
 /// messages. These texts are also written until all managers are upgraded, so they must not change.</summary>
-public static class ReleasedTexts
+public static class LegacyMessages
 {
     public const string MemoryEvictionPrefix = "evicted under memory pressure";
     public const string NodeLeft = "left";

@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-public static class VolumeRefusals
+public static class VolumeErrors
 {
     public static StorageException NotFound(string name) =>
         StorageException.Missing($"volume {EngineNames.DisplayName(name)} not found");

@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Services;
 /// a reservation. It simulates the scheduler with the old tasks stopped, so every placement rule is covered. In the
 /// parameters, <c>leaving</c> are the old tasks to be replaced, and <c>successors</c> the new tasks in their slots.
 /// </summary>
-internal static class HeldResources
+internal static class UpdateDeadlocks
 {
     /// <summary>The old tasks to stop early, because their successors can be placed once they have stopped.</summary>
     public static IReadOnlyList<ServiceTask> BlockingTasks(
@@ -83,7 +83,7 @@ internal static class HeldResources
         var ids = waiting.Select(task => task.Id).ToHashSet();
         // A task that uses the network or volumes of a stopped task stops with it.
         var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
-            .SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task));
+            .SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task));
         var otherPendingOfService = state.TasksOf(waiting[0].ServiceId).Values
             .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id));
         var shutdowns = withDependents.Concat(otherPendingOfService)

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>The next step in replacing a task with a new task, its successor.</summary>
 /// <remarks>A successor is prepared once it has reached Docker's task state Ready, and only has to start.</remarks>
-internal enum SlotPhase
+internal enum ReplacementPhase
 {
     /// <summary>The task is handled elsewhere: it has ended, or is a global service's task on a drained node.</summary>
     Elsewhere,
@@ -37,27 +37,27 @@ internal enum SlotPhase
 
 /// <summary>A task that a <see cref="RollingUpdate"/> must replace, and its successor if one exists.</summary>
 /// <param name="Key">matches the task with its successor; see <see cref="UpdateProgress.SlotOf"/></param>
-internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Successor)
+internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Successor)
 {
-    public SlotPhase Phase { get; private init; }
+    public ReplacementPhase Phase { get; private init; }
 
     /// <summary>Finds the tasks that must be replaced, and the phase of each. Does not change the plan.</summary>
     /// <returns>in replacement order: serving tasks come last</returns>
-    public static LeavingSlot[] Classify(TaskPlan plan, UpdateProgress progress)
+    public static TaskReplacement[] Classify(TaskPlan plan, UpdateProgress progress)
     {
-        ServiceTask[] leaving = [.. plan.Active.Where(progress.IsLeaving)];
+        ServiceTask[] leaving = [.. plan.Active.Where(progress.MustBeReplaced)];
         if (leaving.Length == 0)
             return [];
         var successors = progress.Successors();
         var blocking = plan.WaitReason is null
-            ? HeldResources.BlockingTasks(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
+            ? UpdateDeadlocks.BlockingTasks(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
             : [];
-        LeavingSlot[] slots =
+        TaskReplacement[] slots =
         [
             .. from old in leaving
                orderby old.Status.IsServing, old.Eviction?.At, plan.IsOrdered ? -old.Slot : old.Slot
                let key = progress.SlotOf(old)
-               select new LeavingSlot(key, old, progress.CauseOf(old)!.Value, successors.GetValueOrDefault(key)),
+               select new TaskReplacement(key, old, progress.CauseOf(old)!.Value, successors.GetValueOrDefault(key)),
         ];
         var primaryLast = new Lazy<PrimaryLast>(() => CreatePrimaryLast(plan, progress, slots));
         var hasCanaryLimit = progress.CanariesLeft != long.MaxValue;
@@ -66,34 +66,34 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
     }
 
     /// <summary>The first three checks apply even if the task already has a successor.</summary>
-    private SlotPhase FindPhase(
+    private ReplacementPhase FindPhase(
         TaskPlan plan, Lazy<PrimaryLast> primaryLast, HashSet<TaskId> blocking, bool hasCanaryLimit)
     {
         if (Old is { PinnedNode: not null, Eviction.IsDrain: true })
-            return SlotPhase.Elsewhere;
+            return ReplacementPhase.Elsewhere;
         if (IsStranded(plan))
-            return SlotPhase.Stranded;
+            return ReplacementPhase.Stranded;
         // The old task may have become the primary after its successor was created. It then waits for the standbys,
         // unless the successor already has permission to start, which cannot be revoked.
         var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { MayStart: true };
         if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
-            return SlotPhase.AwaitsStandbys;
+            return ReplacementPhase.AwaitsStandbys;
         if (Successor is null)
             return PhaseWithoutSuccessor(hasCanaryLimit);
-        return blocking.Contains(Old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;
+        return blocking.Contains(Old.Id) ? ReplacementPhase.BlocksSuccessor : ReplacementPhase.HandsOver;
     }
 
-    private SlotPhase PhaseWithoutSuccessor(bool hasCanaryLimit)
+    private ReplacementPhase PhaseWithoutSuccessor(bool hasCanaryLimit)
     {
         if (Old.Suspension is not null) // first, because a suspended task may look idle or unready
-            return SlotPhase.Suspended;
+            return ReplacementPhase.Suspended;
         if (Old.Status.State != TaskState.Running && Cause == StopCause.Update && !hasCanaryLimit)
-            return SlotPhase.Idle; // replacing it at once would bypass a canary limit
+            return ReplacementPhase.Idle; // replacing it at once would bypass a canary limit
         if (Old.Status.State.IsTerminal())
-            return SlotPhase.Elsewhere;
+            return ReplacementPhase.Elsewhere;
         return Old.Status is { State: TaskState.Running, IsServing: false }
-            ? SlotPhase.NeedsRepair
-            : SlotPhase.NeedsSuccessor;
+            ? ReplacementPhase.NeedsRepair
+            : ReplacementPhase.NeedsSuccessor;
     }
 
     /// <summary>If local data pins the task, a drain respects a disruption budget of 0, unlike an update.</summary>
@@ -105,7 +105,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
 
     /// <summary>Makes the primary wait until the standbys are replaced. In an update, it also waits until the new
     /// standbys are ready, so that one of them can take over.</summary>
-    private static PrimaryLast CreatePrimaryLast(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
+    private static PrimaryLast CreatePrimaryLast(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
     {
         var pending = slots.Where(slot => !slot.Old.Status.State.IsTerminal() && !HasFailedSuccessor(slot))
             .Select(slot => slot.Old.SlotKey).ToHashSet();
@@ -113,7 +113,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
             pending.UnionWith(plan.Active.Where(progress.IsUpdating).Select(task => task.SlotKey));
         return new(plan.State, standby => pending.Contains(standby.SlotKey));
 
-        bool HasFailedSuccessor(LeavingSlot slot) => slot.Successor is { } next
+        bool HasFailedSuccessor(TaskReplacement slot) => slot.Successor is { } next
             && (progress.FailureAt(next) is not null || Restarts.IsFinal(plan.State, next));
     }
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>A task of this node whose service has a network policy, like a Kubernetes NetworkPolicy.</summary>
 /// <param name="Addresses">its IPv4 and IPv6 addresses on all its networks</param>
-internal sealed record PolicedTask(
+internal sealed record TaskWithPolicy(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
     private static readonly ServiceId UnknownService = new("unlisted");
@@ -14,25 +14,25 @@ internal sealed record PolicedTask(
 
     /// <summary>Finds the local tasks with a policy in the network state that the managers last sent. Pure.</summary>
     /// <param name="previous">the last result, from which the tasks of a removed service keep their policy</param>
-    internal static ImmutableArray<PolicedTask> AllOf(NetworkIntent desired, ImmutableArray<PolicedTask> previous)
+    internal static ImmutableArray<TaskWithPolicy> AllOf(NetworkIntent desired, ImmutableArray<TaskWithPolicy> previous)
     {
         var view = desired.View;
         if (previous.IsEmpty && view.Services.Values.All(service => service.Policy is null))
             return [];
         var before = previous.ToDictionary(task => task.Id);
-        var tasks = new List<PolicedTask>();
+        var tasks = new List<TaskWithPolicy>();
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && !task.IsStandalone))
         {
             var hasService = view.Services.TryGetValue(task.Service.Value, out var service);
             if ((hasService ? service!.Policy : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
-                tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
+                tasks.Add(new TaskWithPolicy(task.Id, task.Service, [.. AddressesOf(task)], policy));
         }
 
         // A task that this node has set up, but that the managers' state does not list, keeps its last policy.
         var unlisted = desired.Joining.Values
             .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
-            .OfType<PolicedTask>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
+            .OfType<TaskWithPolicy>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
         if (unlisted.Length == 0)
             return [.. tasks];
 
@@ -45,10 +45,10 @@ internal sealed record PolicedTask(
 
     /// <summary>After a reboot without managers, the saved network state may predate a task, so its service is unknown.
     /// To fail closed, the task denies all callers if any service on its networks has an allow-list.</summary>
-    private static PolicedTask? DenyIfUnknown(TaskNetworks task, NetworkView view) =>
+    private static TaskWithPolicy? DenyIfUnknown(TaskNetworks task, NetworkView view) =>
         view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)
             .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
-            ? new PolicedTask(task.Task, UnknownService, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)
+            ? new TaskWithPolicy(task.Task, UnknownService, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)
             : null;
 }

@@ -8,7 +8,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>Allocates a service's exclusive resources: virtual IPs and published ports. Pure.</summary>
-public static class ServiceClaims
+public static class ServiceAllocator
 {
     /// <param name="desired">a new or updated service; existing allocations are kept</param>
     public static bool TryAllocate(

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 /// is preserved, and ordinal order is byte order. Files are accessed through <c>O_PATH</c> handles, which follow no
 /// symlink and open no device. <c>/proc/self/fd</c> is used where a call takes only a path.
 /// </summary>
-internal static class TreeCalls
+internal static class TreeSyscalls
 {
     private const int SeekData = 3;
     private const int SeekHole = 4;

@@ -1,7 +1,7 @@
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>The progress of one operation. Written by the operation, and read by the sender of reports.</summary>
-internal sealed class ResticMeter
+internal sealed class ResticProgress
 {
     /// <summary>restic is waiting for the consumer of its output, which does not count as a stall.</summary>
     public bool IsBlocked

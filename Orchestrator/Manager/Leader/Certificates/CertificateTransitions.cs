@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 /// <summary>State transitions of a host's <see cref="DomainCertificate"/> record. A transition that changes nothing
 /// returns an equal record. While a host uses another source, such as a secret, its ACME certificate is kept in
 /// <see cref="DomainCertificate.Spare"/>, so switching back needs no new order. Pure.</summary>
-internal static class CertificateRows
+internal static class CertificateTransitions
 {
     private const int MaxOrderFailures = 3;
 

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Tests.Unit.Networks;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-public sealed class ServiceClaimsTests
+public sealed class ServiceAllocatorTests
 {
     private readonly ControlPlane plane = new();
 
@@ -143,14 +143,14 @@ public sealed class ServiceClaimsTests
 
     private Service Allocated(Service wanted)
     {
-        Assert.That(ServiceClaims.TryAllocate(plane.State, wanted, out var service, out var problem), Is.True, problem);
+        Assert.That(ServiceAllocator.TryAllocate(plane.State, wanted, out var service, out var problem), Is.True, problem);
         return service!;
     }
 
     private string? ProblemOf(Func<ServiceSpec, ServiceSpec> change)
     {
         var spec = new ServiceSpec { Name = "other", Template = new TaskTemplate { Container = new ContainerSpec { Image = "app:1" } } };
-        ServiceClaims.TryAllocate(plane.State, new Service { Id = new ServiceId("other"), Spec = change(spec) }, out _, out var problem);
+        ServiceAllocator.TryAllocate(plane.State, new Service { Id = new ServiceId("other"), Spec = change(spec) }, out _, out var problem);
         return problem;
     }
 }

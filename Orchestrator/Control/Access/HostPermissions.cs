@@ -9,14 +9,14 @@ namespace Orchestrator.Control.Access;
 /// <summary>A permission for host access that a setting of a spec requires.</summary>
 /// <param name="Kind">one of <see cref="PermissionCatalog.HostKinds"/></param>
 /// <param name="Setting">a noun phrase for the denial; it contains no option values, which may be passwords</param>
-public sealed record HostNeed(string Kind, string Setting)
+public sealed record HostPermission(string Kind, string Setting)
 {
     public Permission Permission => new(Verb.Use, Kind);
 }
 
 /// <summary>Lists the permissions for host access that a spec requires, as Pod Security admission does. An unknown
 /// driver or option is assumed to give such access.</summary>
-public static class HostNeeds
+public static class HostPermissions
 {
     public const string Mount = "host-mount";
     public const string Namespace = "host-namespace";
@@ -48,12 +48,12 @@ public static class HostNeeds
         [2375, Defaults.ApiPort, Defaults.ClusterPort, Defaults.WebUiPort, 9323, 9324];
 
     /// <param name="apiPort">of this manager's TLS listener, if it has one</param>
-    public static IEnumerable<HostNeed> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
+    public static IEnumerable<HostPermission> Of(ServiceSpec spec, StateSnapshot state, int? apiPort) =>
     [
         .. OfContainer(spec),
         .. spec.Template.PodContainers().SelectMany(container => OfContainer(spec.ViewOf(container))
             .Select(need => need with { Setting = $"{need.Setting} in container {container.Name}" })),
-        .. spec.Template.Networks.Select(attachment => OfAttachment(attachment, state)).OfType<HostNeed>(),
+        .. spec.Template.Networks.Select(attachment => OfAttachment(attachment, state)).OfType<HostPermission>(),
         .. OfLogs(spec.Template.LogDriver),
         .. OfReservations(spec.Template.Resources?.Reservations, state),
         .. OfPorts(spec.Endpoint?.Ports ?? [], state, apiPort),
@@ -61,19 +61,19 @@ public static class HostNeeds
     ];
 
     /// <summary>Other drivers attach to the host's interfaces, and their options configure them.</summary>
-    public static HostNeed? Of(NetworkSpec network) => network.Driver == NetworkSpec.Overlay
+    public static HostPermission? Of(NetworkSpec network) => network.Driver == NetworkSpec.Overlay
         ? null
         : new(Namespace, $"the node-local network {network.Name} (driver {network.Driver})");
 
-    private static IEnumerable<HostNeed> OfContainer(ServiceSpec spec) =>
+    private static IEnumerable<HostPermission> OfContainer(ServiceSpec spec) =>
     [
-        .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostNeed>(),
+        .. spec.Template.Container.Mounts.Select(OfMount).OfType<HostPermission>(),
         .. OfKernelSettings(spec.Template.Container),
         .. OfProfiles(spec.Template.Container.Profiles),
         .. OfOptions(spec),
     ];
 
-    private static HostNeed? OfMount(Mount mount) => mount switch
+    private static HostPermission? OfMount(Mount mount) => mount switch
     {
         _ when mount.IsScratch() => null,
         { Type: MountType.Bind, Source: "/var/run/docker.sock" or "/run/docker.sock" } =>
@@ -85,7 +85,7 @@ public static class HostNeeds
         _ => null,
     };
 
-    private static IEnumerable<HostNeed> OfKernelSettings(ContainerSpec container)
+    private static IEnumerable<HostPermission> OfKernelSettings(ContainerSpec container)
     {
         foreach (var name in container.CapabilityAdd)
             if (!DefaultCapabilities.Contains(
@@ -104,7 +104,7 @@ public static class HostNeeds
         NamespacedSysctls.Any(prefix => sysctl.StartsWith(prefix, StringComparison.Ordinal))
         && sysctl.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
 
-    private static IEnumerable<HostNeed> OfProfiles(SecurityProfiles? profiles)
+    private static IEnumerable<HostPermission> OfProfiles(SecurityProfiles? profiles)
     {
         if (profiles?.Seccomp is SeccompMode.Unconfined)
             yield return new(PrivilegedKind, "seccomp=unconfined");
@@ -116,7 +116,7 @@ public static class HostNeeds
             yield return new(PrivilegedKind, "SELinux options");
     }
 
-    private static IEnumerable<HostNeed> OfOptions(ServiceSpec spec)
+    private static IEnumerable<HostPermission> OfOptions(ServiceSpec spec)
     {
         if (ServiceOptions.Privileged.Of(spec))
             yield return new(PrivilegedKind, "privileged containers");
@@ -128,7 +128,7 @@ public static class HostNeeds
             yield return new(DeviceKind, $"the device {device.Source}");
     }
 
-    private static HostNeed? OfAttachment(NetworkAttachment attachment, StateSnapshot state)
+    private static HostPermission? OfAttachment(NetworkAttachment attachment, StateSnapshot state)
     {
         if (attachment.Network is NodeNetworks.Host or NodeNetworks.Bridge)
             return new(Namespace, $"the network {attachment.Network}");
@@ -138,7 +138,7 @@ public static class HostNeeds
     }
 
     /// <summary>The engine runs a log driver as root, with the host's network, sockets and credentials.</summary>
-    private static IEnumerable<HostNeed> OfLogs(DriverConfig? driver)
+    private static IEnumerable<HostPermission> OfLogs(DriverConfig? driver)
     {
         if (driver is { Name: not ("" or "json-file" or "local" or "none") })
             yield return new(Namespace, $"the log driver {driver.Name}");
@@ -147,7 +147,7 @@ public static class HostNeeds
     }
 
     /// <summary>A generic resource that no node offers counts too: a later node may offer it as devices.</summary>
-    private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state)
+    private static IEnumerable<HostPermission> OfReservations(NodeResources? reserved, StateSnapshot state)
     {
         foreach (var requested in (reserved?.Generic ?? []).Where(resource => resource.Count != 0))
         {
@@ -160,16 +160,16 @@ public static class HostNeeds
         }
     }
 
-    private static IEnumerable<HostNeed> OfPorts(ImmutableArray<PortConfig> ports, StateSnapshot state, int? apiPort)
+    private static IEnumerable<HostPermission> OfPorts(ImmutableArray<PortConfig> ports, StateSnapshot state, int? apiPort)
     {
         if (ports.All(port => port.Published == 0))
             return [];
         uint[] reserved = [.. ClusterPorts(state), (uint)(apiPort ?? 0)];
-        return ports.Select(port => OfPort(port, reserved)).OfType<HostNeed>();
+        return ports.Select(port => OfPort(port, reserved)).OfType<HostPermission>();
     }
 
     /// <summary>A domain makes the gateway (ingress proxy) take two host ports, and obtain its certificate.</summary>
-    private static IEnumerable<HostNeed> OfDomains(ServiceSpec spec, StateSnapshot state, int? apiPort)
+    private static IEnumerable<HostPermission> OfDomains(ServiceSpec spec, StateSnapshot state, int? apiPort)
     {
         if (!GatewayOptions.Domains.IsSet(spec))
             yield break;
@@ -186,7 +186,7 @@ public static class HostNeeds
         }
     }
 
-    private static HostNeed? OfPort(PortConfig port, uint[] reserved)
+    private static HostPermission? OfPort(PortConfig port, uint[] reserved)
     {
         var (first, last) = (port.Published, Math.Max(port.Published, port.PublishedEnd));
         if (first == 0)

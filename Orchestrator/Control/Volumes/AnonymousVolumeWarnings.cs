@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Warns about data in the anonymous volumes of an image, which the next task will not have. Pure.</summary>
-public static class UnsavedData
+public static class AnonymousVolumeWarnings
 {
     public static IEnumerable<string> WarningsOf(StateSnapshot state, ServiceTask task) =>
         task.Status.ImageVolumes.Select(path => ImageVolumes.Warning(state.SpecOf(task), path));

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Queues;
 /// <summary>Reserves a node for a large pending task, so that small tasks cannot starve it by taking the capacity that
 /// finishing jobs free there. Such a reservation (a hold) resembles <c>nominatedNodeName</c>, but evicts nothing. Each
 /// namespace is a queue, as in Kueue, and has at most one reservation.</summary>
-internal sealed class NodeHolds
+internal sealed class NodeReservations
 {
     private static readonly TimeSpan MinPendingTime = TimeSpan.FromMinutes(1);
 
@@ -27,7 +27,7 @@ internal sealed class NodeHolds
     private readonly List<(Candidate Node, ServiceSpec Spec, TaskGrant? Grant)> _reservedNodes = [];
     private readonly StateSnapshot _state;
 
-    public NodeHolds(StateSnapshot state, SchedulingRun run, ServiceTask[] waiting)
+    public NodeReservations(StateSnapshot state, SchedulingRun run, ServiceTask[] waiting)
     {
         (_state, _schedulingRun) = (state, run);
         foreach (var task in waiting)
@@ -41,7 +41,7 @@ internal sealed class NodeHolds
                 _reservingTasks.TryAdd(state.SpecOf(task).Namespace, task.Id);
     }
 
-    public bool IsHolding(ServiceTask task) => task.Nomination is { IsHold: true }
+    public bool HasReservation(ServiceTask task) => task.Nomination is { IsHold: true }
         && _reservingTasks.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
 
     /// <summary>An expired reservation stays on its task during the cooldown, so a new leader sees it too.</summary>
@@ -55,16 +55,16 @@ internal sealed class NodeHolds
 
     public void Release(ServiceTask task)
     {
-        if (IsHolding(task))
+        if (HasReservation(task))
             _reservingTasks.Remove(_state.SpecOf(task).Namespace);
     }
 
     /// <summary>Starts or renews the task's reservation, and claims the capacity in this scheduling run.</summary>
     /// <param name="claimant">the group of identical unschedulable tasks to which the task belongs</param>
-    public Nomination? TryHold(Claimant claimant, ServiceTask task)
+    public Nomination? TryReserve(Claimant claimant, ServiceTask task)
     {
         var ns = claimant.Group.Request.Spec.Namespace;
-        var existing = IsHolding(task) ? task.Nomination : null;
+        var existing = HasReservation(task) ? task.Nomination : null;
         Release(task);
         if (claimant.Demand.IsEmpty || (existing is null && !MayReserve(claimant, ns)))
             return null;
@@ -73,7 +73,7 @@ internal sealed class NodeHolds
             return null;
         var remaining = UsageAfterJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, remaining, skipped: 0, shared: []);
-        _schedulingRun.Preemptions.Claim(claimant.Preemptor, node, remaining);
+        _schedulingRun.Preemptions.ReserveCapacity(claimant.Preemptor, node, remaining);
         _reservedNodes.Add((node, claimant.Group.Request.Spec, grant));
         _reservingTasks.Add(ns, task.Id);
         var since = existing?.At ?? _schedulingRun.Now;
@@ -82,7 +82,7 @@ internal sealed class NodeHolds
         return reservation;
     }
 
-    public bool IsHeld(Candidate node) => _reservedNodes.Exists(reserved => reserved.Node == node);
+    public bool IsReserved(Candidate node) => _reservedNodes.Exists(reserved => reserved.Node == node);
 
     /// <summary>Whether one of the pending tasks would fit on a reserved node without the reservation.</summary>
     public bool Blocks(Claimant claimant) => _reservedNodes.Exists(item => claimant.LacksOnlyResources(item.Node)
