@@ -160,7 +160,8 @@ public static class HostPermissions
         }
     }
 
-    private static IEnumerable<HostPermission> OfPorts(ImmutableArray<PortConfig> ports, StateSnapshot state, int? apiPort)
+    private static IEnumerable<HostPermission> OfPorts(
+        ImmutableArray<PortConfig> ports, StateSnapshot state, int? apiPort)
     {
         if (ports.All(port => port.Published == 0))
             return [];

@@ -22,7 +22,8 @@ public static class ServiceReach
         if (task.NodeId is not { } id || state.Node(id)?.Description is not { } node)
             yield break;
         if (node.Runtime == NodeDescription.ProcessRuntime)
-            yield return new(HostPermissions.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
+            yield return new(
+                HostPermissions.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
         // A volume with driver options counts as host access. A task with the NoHostVolumes restriction needs no
         // permission, because the agent denies it such volumes. Requiring one would keep its author from fixing it.
@@ -38,7 +39,8 @@ public static class ServiceReach
                 yield return new(HostPermissions.Mount,
                     $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");
             else if (node.Volumes.Find(name) is { IsLocal: false } or { Fingerprint: not 0 }) // 0: no driver options
-                yield return new(HostPermissions.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
+                yield return new(
+                    HostPermissions.Mount, $"the volume {name}, which has driver options on {node.Hostname}");
         }
     }
 

@@ -38,8 +38,8 @@ public static class CommandTargets
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
-        var group = ServiceReach.TransitiveClosure(
-            service, linked => ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
+        var group = ServiceReach.TransitiveClosure(service, linked =>
+            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
         var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
         var specNeeds = specs.SelectMany(spec => HostPermissions.Of(spec, state, apiPort: null));
         var nodeNeeds = group.SelectMany(linked => state.TasksOf(linked.Id).Values)

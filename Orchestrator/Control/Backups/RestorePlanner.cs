@@ -58,7 +58,10 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (state.Format < Formats.DataSafety)
             return run;
         var siblings = new VolumeSiblings(state, ns).Transitive(name, _ => true);
-        return run with { SkipsSiblingVolumes = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
+        return run with
+        {
+            SkipsSiblingVolumes = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)],
+        };
     }
 
     /// <summary>Uses the backup policy's restore command, which runs with the policy author's permissions.</summary>

@@ -83,7 +83,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         var operation = TransferOperation;
         var copy = run.IsCluster ? null : Copy;
         var call = new StepCall(run.Settings.Repository, TransferRequest(operation, copy));
-        var safetyDump = operation == ResticOperation.RestoreStream && !run.LoadsIntoNewVolume ? SafetyDumpCall(copy!) : null;
+        var safetyDump =
+            operation == ResticOperation.RestoreStream && !run.LoadsIntoNewVolume ? SafetyDumpCall(copy!) : null;
         if (safetyDump is not null)
             yield return safetyDump;
         yield return call;

@@ -52,7 +52,8 @@ public static class NodeFitness
         if (HasProtectedDependency(state, task))
             return true;
         // A down node would apply the stop when it reconnects, even if other replicas are unavailable by then.
-        return IsProtectedFromDrain(state, task) && (IsNodeLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
+        return IsProtectedFromDrain(state, task)
+            && (IsNodeLost(state, task) || !plan.TryAdmitStop(task, StopCause.Drain));
     }
 
     /// <summary>Whether a drain must get the approval of the <see cref="AvailabilityGate"/> to stop the task. This is

@@ -99,7 +99,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (isPartial)
             nodes.InsertRange(
                 0, _nodesWithVictims.Select(index => run.Table[index]).Where(claimant.LacksOnlyResources));
-        nodes.RemoveAll(holds.IsReserved); // victims there would also have to make room for the task that reserved the node
+        // Victims on a reserved node would also have to make room for the task that reserved it.
+        nodes.RemoveAll(holds.IsReserved);
         var plan = _planner.Plan(claimant, nodes, minShare);
         if (plan is null && isPartial)
             run.WakeAt(run.Now + SearchPeriod);

@@ -9,8 +9,8 @@ namespace Orchestrator.Control.Queues;
 /// Tasks that were nominated for a node by a preemption go first, then the replacement tasks of rolling updates, then
 /// batches from the queues by weighted dominant resource fairness. A queue that exceeds its guarantee is borrowing.
 /// A queue may also reserve one node for a large task, so that small tasks cannot starve it: see
-/// <see cref="NodeReservations"/>. A group is a range of identical tasks in the task array, and a batch is a slice of a group.
-/// </summary>
+/// <see cref="NodeReservations"/>. A group is a range of identical tasks in the task array, and a batch is a slice of
+/// a group.</summary>
 internal sealed class QueueRun
 {
     /// <summary>

@@ -87,7 +87,8 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         var dependents = SharedTasks.AllDependentsOf(target.Holder, state);
         Occupant[] victims = dependents.Count == 0
             ? [target]
-            : [target, .. occupants.Where(peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Holder.Id))];
+            : [target, .. occupants.Where(
+                peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Holder.Id))];
         return victims.Any(IsPinnedToNode) ? null : victims;
     }
 

@@ -13,7 +13,8 @@ internal static class Replacement
         var successors = progress.Successors();
         foreach (var task in plan.Active)
         {
-            var hasSuccessor = progress.MustBeReplaced(task) && successors.TryGetValue(progress.SlotOf(task), out var next)
+            var hasSuccessor = progress.MustBeReplaced(task)
+                && successors.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.RestartsDuringRetry(task, next);
             if (task.Status.State.IsTerminal())
             {

@@ -32,7 +32,8 @@ internal static class RollingUpdate
         var futureGate = new Lazy<AvailabilityGate>(() => GateAfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
         {
-            var needsSuccessor = slot.Phase is ReplacementPhase.Idle or ReplacementPhase.NeedsRepair or ReplacementPhase.NeedsSuccessor;
+            var needsSuccessor = slot.Phase
+                is ReplacementPhase.Idle or ReplacementPhase.NeedsRepair or ReplacementPhase.NeedsSuccessor;
             if (!needsSuccessor)
                 AdvanceReplacement(plan, progress, slot, replacedSlots);
             else if (!replacedSlots.Contains(slot.Key) && allowance.Allows(slot) && WouldAdmitStop(slot))
@@ -55,7 +56,7 @@ internal static class RollingUpdate
     {
         switch (slot.Phase)
         {
-            case ReplacementPhase.Stranded: // no other node can run the task, so it stops without waiting for a successor
+            case ReplacementPhase.Stranded: // no other node can run the task, so its stop awaits no successor
                 if (!TryStopStranded(plan, slot))
                     RemoveUnstarted(plan, slot.Successor);
                 else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))

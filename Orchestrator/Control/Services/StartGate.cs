@@ -55,7 +55,8 @@ public static class StartGate
     private static string? ReasonToDelayRestart(StateSnapshot state, Service service)
     {
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
-            || state.TasksOf(service.Id).Values.Any(task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task)))
+            || state.TasksOf(service.Id).Values.Any(
+                task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task)))
             return null;
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {

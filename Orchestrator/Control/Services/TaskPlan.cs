@@ -233,7 +233,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             return StopPermit.Unconditional(State, cause, Now);
         gate ??= _gate ??= NewGate();
         var permit = StopPermit.Request(gate, tasks, cause, out _);
-        if (permit is null && (gate.NeedsPolling || Array.Exists(tasks, task => State.DependentTasksOf(task.Id).Count > 0)))
+        if (permit is null
+            && (gate.NeedsPolling || Array.Exists(tasks, task => State.DependentTasksOf(task.Id).Count > 0)))
             WakeAt(Now + BudgetPoll);
         return permit;
     }

@@ -29,7 +29,8 @@ internal static class BackupProblems
             .Where(run => run.FailedIn > BackupPhase.Preparing) // a run that fails in preparation was only rejected
             .ToList();
         // A failed import into the running database has changed its data, so that problem does not expire.
-        var partialImport = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsIntoNewVolume: false });
+        var partialImport = unresolved.Find(
+            run => run is { FailedIn: BackupPhase.Importing, LoadsIntoNewVolume: false });
         var failed = partialImport ?? unresolved.Find(
             run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreReportPeriod);
         if (failed is null)

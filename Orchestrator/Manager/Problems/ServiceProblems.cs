@@ -54,8 +54,8 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (service.Job?.Runs.LastOrDefault(run => !run.IsOpen) is { Outcome: JobOutcome.Failed })
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
-        var desired = state.TasksOf(service.Id).Values.Where(task =>
-            task.Desired <= TaskState.Complete && !(task.PinnedNode is not null && NodeFitness.IsNodeLost(state, task)));
+        var desired = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+            && !(task.PinnedNode is not null && NodeFitness.IsNodeLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
         // A job has no replicas to keep ready, so only its crash loops are reported.

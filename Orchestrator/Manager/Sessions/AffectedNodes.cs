@@ -59,7 +59,8 @@ internal static class AffectedNodes
 
     private static bool DetectionDiffers(Service old, Service next, ulong revision) =>
         TargetPorts.DetectionOf(old, revision) != TargetPorts.DetectionOf(next, revision)
-        || PortDetectionInputs.MinReadyRevisionOf(old, revision) != PortDetectionInputs.MinReadyRevisionOf(next, revision);
+        || PortDetectionInputs.MinReadyRevisionOf(old, revision)
+            != PortDetectionInputs.MinReadyRevisionOf(next, revision);
 
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";

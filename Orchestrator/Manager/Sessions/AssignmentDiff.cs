@@ -128,8 +128,8 @@ internal static class AssignmentDiff
             modes.Remove(key);
         foreach (var (key, task) in tasks)
         {
-            var mode = new PortDetectionInputs(
-                DetectionOf(state, task), PortDetectionInputs.MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
+            var mode = new PortDetectionInputs(DetectionOf(state, task),
+                PortDetectionInputs.MinReadyRevisionOf(state.Service(task.ServiceId), task.Revision));
             if (task.Status.State.IsTerminal() || mode == view.Detection.GetValueOrDefault(key))
                 continue;
             changed = changed.Add(key);

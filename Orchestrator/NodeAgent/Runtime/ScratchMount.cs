@@ -2,7 +2,8 @@ namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>A container's mount of a scratch volume, which is Kubernetes' emptyDir.</summary>
 /// <param name="Directory">the volume on this host</param>
-/// <param name="StagingPath">a host path, out of the task's reach, to which the subpath is bind-mounted for an engine</param>
+/// <param name="StagingPath">a host path, out of the task's reach, to which the subpath is bind-mounted for an
+/// engine</param>
 public sealed record ScratchMount(string Directory, string StagingPath, string Target)
 {
     public bool ReadOnly { get; init; }

@@ -120,7 +120,8 @@ public sealed class ScratchVolumes(string agentDirectory)
             Directory.CreateDirectory(mount.StagingPath);
         else
             File.WriteAllBytes(mount.StagingPath, []);
-        Check(LibC.mount(source.HandlePath, mount.StagingPath, null, LibC.MS_BIND, null), $"mount the subpath {mount.Subpath}");
+        Check(LibC.mount(source.HandlePath, mount.StagingPath, null, LibC.MS_BIND, null),
+            $"mount the subpath {mount.Subpath}");
     }
 
     private static VolumeEntry OpenSubpath(ScratchMount mount)

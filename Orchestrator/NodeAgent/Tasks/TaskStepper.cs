@@ -320,7 +320,9 @@ public static class TaskStepper
         if (!published.IsEmpty)
             return new Step.Probe(running, published, now);
         var mayWait = age < ExposedTimeout || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
-        return mayWait && !running.Exposed.IsEmpty ? new(running, running.Exposed, now) { AnyPortSuffices = true } : null;
+        return mayWait && !running.Exposed.IsEmpty
+            ? new(running, running.Exposed, now) { AnyPortSuffices = true }
+            : null;
     }
 
     private static ImmutableArray<uint> PublishedPorts(TaskRecord task, ContainerObservation running) =>

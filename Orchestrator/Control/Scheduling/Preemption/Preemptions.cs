@@ -8,8 +8,8 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
 /// <summary>Priority preemption for one scheduler pass, as in kube-scheduler. The resources of stopping tasks count as
-/// free, so that no task is evicted needlessly. <see cref="ReserveCapacity"/> reserves the freed capacity for one pending task
-/// until the pass ends. A <see cref="Candidate"/> is a node, and an <see cref="Occupant"/> is a task on it.</summary>
+/// free, so that no task is evicted needlessly. <see cref="ReserveCapacity"/> holds the freed capacity for one pending
+/// task until the pass ends. A <see cref="Candidate"/> is a node, an <see cref="Occupant"/> a task on it.</summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
     /// <summary>Limits the reservations in one pass. The next pass handles the remaining tasks.</summary>

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
 /// Finds tasks to move to better nodes, like Kubernetes' descheduler. Each move is planned in the simulated state that
-/// results from the earlier moves. A task moves together with its dependents: the tasks that use its network or volumes.
+/// results from the earlier moves. A task moves with its dependents: the tasks that use its network or volumes.
 /// A <see cref="Candidate"/> is a node. Its <c>Usage</c> counts reservations, and its <c>Load</c> is measured.
 /// </summary>
 internal sealed class RebalancingRun
@@ -198,7 +198,7 @@ internal sealed class RebalancingRun
                 NodeId = null, Grant = null, Status = new TaskStatus { State = TaskState.Pending },
             });
         var state = builder.Build(_state.Index);
-        // A dependent may be tried before the dependent that it depends on, and then needs another round.
+        // A dependent may be tried before a task that it depends on, and then needs another round.
         for (var waiting = dependents; waiting.Length > 0;)
         {
             var waitingBefore = waiting.Length;
@@ -217,16 +217,16 @@ internal sealed class RebalancingRun
         var builder = new StateBuilder(state, dependents.Length);
         foreach (var dependent in dependents)
             if (placed.TryGetValue(dependent.Id, out var found))
-                builder.Put(
-                    Table.Tasks, state.Task(dependent.Id), dependent with { NodeId = found.Node.Id, Grant = found.Grant });
+                builder.Put(Table.Tasks, state.Task(dependent.Id),
+                    dependent with { NodeId = found.Node.Id, Grant = found.Grant });
         return builder.Build(_state.Index);
     }
 
     private TaskMove ApplyMove(Service service, ServiceTask task, FoundMove found, StateSnapshot after)
     {
         var source = _table.Find(task.NodeId!.Value.Value)!;
-        var dependentNodes = SharedTasks.AllDependentsOf(task, _state).Select(dependent => after.Task(dependent.Id)!.NodeId)
-            .Select(node => _table.Find(node!.Value.Value)!);
+        var dependentNodes = SharedTasks.AllDependentsOf(task, _state)
+            .Select(dependent => after.Task(dependent.Id)!.NodeId).Select(node => _table.Find(node!.Value.Value)!);
         _state = after;
         _colocation = new Colocation(_state, _table);
         _networks = new RunNetworks(_state, new TaskAddresses(_state));

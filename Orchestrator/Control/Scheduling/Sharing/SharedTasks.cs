@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>Resolves dependencies like Docker's <c>--network container:</c> and <c>--volumes-from</c>. A dependent task
-/// (a dependent) uses the network or volumes of a source task on the same node.</summary>
+/// uses the network or volumes of a source task on the same node.</summary>
 public static class SharedTasks
 {
     internal static GroupDependencies Of(
@@ -32,7 +32,7 @@ public static class SharedTasks
         int MaxDependents(Service source)
         {
             var replicas = state.Service(request.Service) is { } dependent ? state.ReplicasOf(dependent) : 1;
-            var dependents = Math.Max(replicas, (ulong)existingDependents.Length + 1); // explain simulates an extra task
+            var dependents = Math.Max(replicas, (ulong)existingDependents.Length + 1); // explain simulates another task
             return (int)Math.Ceiling(dependents / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }

@@ -41,7 +41,8 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     public BackupRepository Authorize(BackupRepository repository)
     {
         if (repository.IsFolder)
-            manager.Require(new(Verb.Use, HostPermissions.Mount), "a repository in a folder is accessed as root on the node");
+            manager.Require(
+                new(Verb.Use, HostPermissions.Mount), "a repository in a folder is accessed as root on the node");
         manager.Require(new(Verb.Create, "service"), "naming a secret can reveal it to the repository's server");
         RepositorySecrets.Resolve(state, _ns, repository);
         return repository;

@@ -102,8 +102,8 @@ internal static class ServicePrivileges
             ? changes.Add(added)
             : changes;
 
-    /// <summary>Rejects a write that gives an untrusted dependent new access. No precondition can require that a dependent or
-    /// source does not exist, so concurrent writes are serialized by a no-op update of the access settings.</summary>
+    /// <summary>Rejects a write that gives an untrusted dependent new access. No precondition can require the absence
+    /// of a dependent or source, so a no-op update of the access settings serializes concurrent writes.</summary>
     /// <returns>that update; null if it is not needed</returns>
     private static Change? AdmitSharing(
         ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions callerRestrictions)
@@ -159,8 +159,8 @@ internal static class ServicePrivileges
         var caller = manager.Caller;
         if (caller.Has(SkipChecks))
             return;
-        var group = ServiceReach.TransitiveClosure(
-            service, linked => ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
+        var group = ServiceReach.TransitiveClosure(service, linked =>
+            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
         foreach (var linked in group)
         {
             var subject = $"service {linked.Spec.Name}"
@@ -194,7 +194,8 @@ internal static class ServicePrivileges
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
-            from linked in ServiceReach.TransitiveClosure(service, dependent => ServiceReach.SharedServicesOf(state, dependent))
+            from linked in ServiceReach.TransitiveClosure(
+                service, dependent => ServiceReach.SharedServicesOf(state, dependent))
             from access in HostPermissions.Of(linked.Spec, state, apiPort).Select(need => need.Kind)
                 .Append(state.AccountOf(linked.Spec)?.Id ?? "")
             where access.Length > 0
@@ -208,7 +209,8 @@ internal static class ServicePrivileges
         // A restricted dependent is trusted only if the caller wrote all its revisions.
         foreach (var dependent in group.Skip(1))
             if (ServiceReach.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
-                && (ulong)state.RevisionsOf(dependent.Id).Count(stored => stored.Author == caller.Name) != dependent.Revision)
+                && (ulong)state.RevisionsOf(dependent.Id).Count(stored => stored.Author == caller.Name)
+                    != dependent.Revision)
                 throw ApiException.Conflict($"service {dependent.Spec.Name} shares the network or volumes of "
                     + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
                     + $"permissions wrote it: remove {dependent.Spec.Name} first");

@@ -124,7 +124,8 @@ internal sealed class TaskMapper(StateSnapshot state)
             notice = "also passes the role probe, but only one task is the primary";
         if (task.Status.ImageVolumes.IsEmpty)
             return notice;
-        return string.Join("; ", AnonymousVolumeWarnings.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
+        return string.Join(
+            "; ", AnonymousVolumeWarnings.WarningsOf(state, task).Append(notice).Where(text => text.Length > 0));
     }
 
     private string? NodeDownReason(ServiceTask task) =>

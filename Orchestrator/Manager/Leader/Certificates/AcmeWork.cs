@@ -67,7 +67,8 @@ internal sealed partial class AcmeWork(
         if (error.Type == "accountDoesNotExist" && StoredAccount is { } lost)
             await context.ProposeAsync([Change.Update(lost with { Url = "" })], ct);
         var hint = error.IsValidation ? await SelfCheckAsync(host, ct) : null;
-        await UpdateAsync(host, stored => CertificateTransitions.Failed(stored, error, hint, settings, context.Now), ct);
+        await UpdateAsync(
+            host, stored => CertificateTransitions.Failed(stored, error, hint, settings, context.Now), ct);
     }
 
     /// <summary>Asks the CA when to renew the certificate (ACME Renewal Information, ARI).</summary>

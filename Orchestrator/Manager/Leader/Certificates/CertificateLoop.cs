@@ -91,8 +91,9 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         try
         {
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-            return CertificateTransitions.Issued(cert, PemCertificate.Parse(InternalAuthority.Issue(ca, cert.Host, key, now))
-                .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem()));
+            return CertificateTransitions.Issued(
+                cert, PemCertificate.Parse(InternalAuthority.Issue(ca, cert.Host, key, now))
+                    .ToIssued(CertificateSource.Internal, [], key.ExportPkcs8PrivateKeyPem()));
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException or InvalidDataException)
         {
