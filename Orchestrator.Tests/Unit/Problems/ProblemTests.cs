@@ -275,6 +275,22 @@ public sealed class ProblemTests
         Assert.That(Ids, Is.EqualTo(["placement/web"]));
     }
 
+    /// <summary>The leader lists the problems every few seconds, and an idle daemon collects its garbage in full.</summary>
+    [Test]
+    public void Healthy_services_cost_little_memory_to_check()
+    {
+        const int Services = 200;
+        for (var number = 0; number < Services; number++)
+            _plane.AddService($"web{number}", 2);
+        Pass(1);
+        Assert.That(Ids, Is.Empty);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        List();
+
+        Assert.That((GC.GetAllocatedBytesForCurrentThread() - before) / Services, Is.LessThan(500));
+    }
+
     private ImmutableArray<Problem> List() => ClusterProblems.Of(_plane.State, _group, _plane.Now);
 
     private void Label(string name, bool isSet) => _plane.ChangeNode("n1", node => node with

@@ -60,7 +60,7 @@ public static class ServiceReach
     }
 
     /// <summary>The services that share this service's network or volumes, or are waiting to share them.</summary>
-    public static IEnumerable<Service> DependentTasks(StateSnapshot state, Service service)
+    public static IEnumerable<Service> DependentServicesOf(StateSnapshot state, Service service)
     {
         // Claims is a reverse index: from a shared service's name or ID to the services and revisions that use it.
         var candidates = state.Claims.StartingWith(Claim.OnSharedService(service.Namespace, service.Spec.Name))

@@ -39,7 +39,7 @@ public static class CommandTargets
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         var group = ServiceReach.TransitiveClosure(service, linked =>
-            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
+            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentServicesOf(state, linked)));
         var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
         var specNeeds = specs.SelectMany(spec => HostPermissions.Of(spec, state, apiPort: null));
         var nodeNeeds = group.SelectMany(linked => state.TasksOf(linked.Id).Values)

@@ -8,6 +8,9 @@ public sealed class ServiceController : IController
 {
     private readonly ServiceIndex _index = new();
 
+    /// <summary>The services that needed no change at their last reconciliation.</summary>
+    private readonly HashSet<ServiceId> _steady = [];
+
     public string Name => "services";
 
     public TableSet Watches { get; } =
@@ -21,22 +24,41 @@ public sealed class ServiceController : IController
         return keys.SelectMany(key => Affected(key, change.Snapshot, before));
     }
 
-    public ControllerDecision Decide(ReconcileContext context, string key) =>
-        ControllerDecision.Of(ServiceReconciler.Decide(context, new ServiceId(key)));
+    public ControllerDecision Decide(ReconcileContext context, string key)
+    {
+        var id = new ServiceId(key);
+        var decision = ServiceReconciler.Decide(context, id, out var isSteady);
+        if (isSteady)
+            _steady.Add(id);
+        else
+            _steady.Remove(id);
+        return ControllerDecision.Of(decision);
+    }
 
     private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Services or Table.Autoscalers => [key.Key, .. DependentsOf(new ServiceId(key.Key), now, before)],
-        Table.Tasks when ServiceToReconcile(
-            now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)) is { } id =>
-            [id.Value, .. DependentsOf(id, now, before), .. GlobalsToDrain(key.Key, now, before)],
+        Table.Tasks => AffectedByTask(key.Key, now, before),
         Table.Nodes => ServicesOn(new NodeId(key.Key), now, before),
         Table.Clusters => now.ServicesWithHistory,
         _ => [],
     };
 
-    private static ServiceId? ServiceToReconcile(ServiceTask? task, ServiceTask? old) =>
-        task is not null && old is not null && IsStillRunning(task, old) ? null : (task ?? old)?.ServiceId;
+    private IEnumerable<string> AffectedByTask(string key, StateSnapshot now, StateSnapshot before)
+    {
+        var (task, old) = (now.Tasks.GetValueOrDefault(key), before.Tasks.GetValueOrDefault(key));
+        if (task is not null && old is not null)
+        {
+            if (IsStillRunning(task, old))
+                return [];
+            // A reconciliation reads all tasks of the service, so one for each step of each start would be quadratic.
+            if (_steady.Contains(task.ServiceId) && SteadyService.StaysSteady(now, old, task))
+                return DependentsOf(task.ServiceId, now, before);
+        }
+        return (task ?? old)?.ServiceId is { } id
+            ? [id.Value, .. DependentsOf(id, now, before), .. GlobalsToDrain(key, now, before)]
+            : [];
+    }
 
     /// <summary>Whether only the status details of a running task changed. This is frequent, and is ignored.</summary>
     private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>

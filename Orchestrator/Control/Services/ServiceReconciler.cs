@@ -8,13 +8,16 @@ namespace Orchestrator.Control.Services;
 /// <summary>Reconciles a service's tasks with its spec, like a ReplicaSet controller. Pure: returns changes.</summary>
 public static class ServiceReconciler
 {
-    public static Decision Decide(ReconcileContext context, ServiceId id)
+    public static Decision Decide(ReconcileContext context, ServiceId id) => Decide(context, id, out _);
+
+    /// <param name="isSteady">see <see cref="SteadyService.IsSteady"/></param>
+    internal static Decision Decide(ReconcileContext context, ServiceId id, out bool isSteady)
     {
+        isSteady = false;
         if (context.State.Service(id) is not { } service)
             return Removal.Decide(new TaskPlan(context, id), id);
-        return SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State))
-            ? Decision.Nothing
-            : Reconcile(context, service);
+        isSteady = SteadyService.IsSteady(context.State, service, HistoryLimitOf(context.State));
+        return isSteady ? Decision.Nothing : Reconcile(context, service);
     }
 
     /// <summary>The full reconciliation, without the fast path for a service that needs no changes.</summary>

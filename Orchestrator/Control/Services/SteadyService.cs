@@ -25,7 +25,7 @@ internal static class SteadyService
             return false;
         var (tasksPerSlot, isFilled, filledSlots) = (new int[replicas], new bool[replicas], 0UL);
         var maxKept = historyLimit < 0 ? int.MaxValue : Math.Max(historyLimit, 1);
-        var constraints = ParsedConstraints.Of(state.Revision(service.Id, service.TemplateRevision)!.Spec).Hard;
+        var constraints = ConstraintsOf(state, service);
         foreach (var task in tasks.Values)
         {
             var slot = task.Slot - 1;
@@ -40,6 +40,18 @@ internal static class SteadyService
         }
         return filledSlots == replicas;
     }
+
+    /// <summary>True if this change of a task, such as a step of its start, leaves a steady service steady.</summary>
+    public static bool StaysSteady(StateSnapshot state, ServiceTask old, ServiceTask task)
+    {
+        if (state.Service(task.ServiceId) is not { } service || task.Slot != old.Slot
+            || !RunsTemplate(service, old) || !RunsTemplate(service, task))
+            return false;
+        return task.NodeId == old.NodeId || FitsItsNode(state, task, ConstraintsOf(state, service));
+    }
+
+    private static ImmutableArray<Constraint?> ConstraintsOf(StateSnapshot state, Service service) =>
+        ParsedConstraints.Of(state.Revision(service.Id, service.TemplateRevision)!.Spec).Hard;
 
     private static bool RunsTemplate(Service service, ServiceTask task) =>
         task is { Desired: TaskState.Running, Eviction: null, PinnedNode: null, Run: 0 }

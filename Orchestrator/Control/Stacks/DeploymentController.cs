@@ -14,9 +14,7 @@ public sealed class DeploymentController : IController
     /// <summary>A stack that keeps changing is recorded this often. Each record holds all of its specs.</summary>
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>When to record each stack's pending changes; null until <see cref="Decide"/> sets the time.</summary>
-    private readonly Dictionary<string, DateTimeOffset?> _recordDueAt = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, DateTimeOffset> _deadlines = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, PendingRecord> _pending = new(StringComparer.Ordinal);
 
     public string Name => "deployments";
 
@@ -31,7 +29,7 @@ public sealed class DeploymentController : IController
         {
             var all = state.Services.Values.Select(KeyOf).OfType<string>()
                 .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();
-            all.ForEach(key => _recordDueAt.TryAdd(key, null));
+            all.ForEach(key => _pending.TryAdd(key, default));
             return all;
         }
         return StacksChangedBy(change.Keys.Value, state, before);
@@ -42,17 +40,18 @@ public sealed class DeploymentController : IController
         var parts = key.Split('/', 2);
         var stack = parts[1];
         context = context with { State = context.State.In(parts[0]) };
-        if (_recordDueAt.TryGetValue(key, out var recordAt) && recordAt is null)
+        if (_pending.TryGetValue(key, out var pending) && pending.DueAt is null)
         {
-            _deadlines.TryAdd(key, context.Now + MaxDelay);
-            _recordDueAt[key] = recordAt = new[] { context.Now + DebounceDelay, _deadlines[key] }.Min();
+            var deadline = pending.Deadline ?? context.Now + MaxDelay;
+            _pending[key] = pending = new(new[] { context.Now + DebounceDelay, deadline }.Min(), deadline);
         }
+        var recordAt = pending.DueAt;
         if (recordAt <= context.Now)
         {
-            _deadlines.Remove(key);
+            _pending[key] = pending with { Deadline = null };
             if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)
                 return new([new Transaction { Changes = record }], context.Now); // decide again after the commit
-            _recordDueAt.Remove(key);
+            _pending.Remove(key);
             recordAt = null;
         }
         var routes = RouteTakeovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
@@ -96,11 +95,14 @@ public sealed class DeploymentController : IController
             return keys;
         if (old?.Revision != service?.Revision)
         {
-            keys.ForEach(key => _recordDueAt[key] = null);
+            keys.ForEach(key => _pending[key] = _pending.GetValueOrDefault(key) with { DueAt = null });
             return keys;
         }
         var isActive = !service!.PendingRoutes.IsEmpty || !old!.PendingRoutes.IsEmpty
             || new StackRevisions(state.In(service.Namespace), StackObjects.StackOf(service)!).Active.Any();
         return isActive ? keys : [];
     }
+
+    /// <summary>When to record a stack's changes. The times are null until <see cref="Decide"/> sets them.</summary>
+    private readonly record struct PendingRecord(DateTimeOffset? DueAt, DateTimeOffset? Deadline);
 }

@@ -6,8 +6,15 @@ namespace Orchestrator.Manager.Problems;
 internal static class KillProblems
 {
     public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now) => state.Services.Values
+        .Where(service => state.TasksOf(service.Id).CountWhere(WasKilled) > 0)
         .SelectMany(service => new[] { OfMemory(state, service, now), OfGracePeriod(state, service, now) })
         .OfType<Problem>();
+
+    private static bool WasKilled(ServiceTask task) =>
+        OutOfMemoryAt(task) is not null || LastStopOf(task) is { WasKilled: true };
+
+    private static DateTimeOffset? OutOfMemoryAt(ServiceTask task) =>
+        task.Status.OutOfMemoryAt ?? (task.Status.Details.IsOutOfMemory ? task.Meta.UpdatedAt : null);
 
     private static Problem? OfMemory(StateSnapshot state, Service service, DateTimeOffset now)
     {
@@ -27,9 +34,6 @@ internal static class KillProblems
                 ? $"run swarmnet service update --limit-memory {2 * (limit >> 20)}m {arguments}"
                 : "see swarmnet top -A, and set --reserve-memory and --limit-memory for the largest services");
         return Problem.Of(ProblemKind.OutOfMemory, service, finding) with { MayBeTransient = false };
-
-        static DateTimeOffset? OutOfMemoryAt(ServiceTask task) =>
-            task.Status.OutOfMemoryAt ?? (task.Status.Details.IsOutOfMemory ? task.Meta.UpdatedAt : null);
 
         static (long Limit, long Reservation) MemoryOf(ResourceRequirements? resources) =>
             (resources?.Limits?.MemoryBytes ?? 0, resources?.Reservations?.MemoryBytes ?? 0);

@@ -8,17 +8,34 @@ namespace Orchestrator.Manager.Problems;
 /// <summary>Services whose replicas are all on one node. Pure.</summary>
 internal static class PlacementProblems
 {
-    public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now) =>
-        state.Services.Values.Select(service => Of(state, service, now)).OfType<Problem>();
+    public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now)
+    {
+        foreach (var service in state.Services.Values)
+            if (OnlyNodeOf(state, service) is { } only && Of(state, service, only, now) is { } problem)
+                yield return problem;
+    }
 
-    /// <summary>Reported only if a rebalance would move a task.</summary>
-    private static Problem? Of(StateSnapshot state, Service service, DateTimeOffset now)
+    /// <returns>null unless the service has several replicas, and all of them are on one of several nodes</returns>
+    private static NodeId? OnlyNodeOf(StateSnapshot state, Service service)
     {
         if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
             return null;
-        var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
-        if (active.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
-            return null;
+        NodeId? only = null;
+        foreach (var task in state.TasksOf(service.Id).Values.Where(IsActive))
+        {
+            only ??= task.NodeId;
+            if (task.NodeId is null || task.NodeId != only)
+                return null;
+        }
+        return only;
+    }
+
+    private static bool IsActive(ServiceTask task) => task.Desired <= TaskState.Complete;
+
+    /// <summary>Reported only if a rebalance would move a task.</summary>
+    private static Problem? Of(StateSnapshot state, Service service, NodeId only, DateTimeOffset now)
+    {
+        var active = state.TasksOf(service.Id).Values.Where(IsActive);
         // The suggested "rebalance SERVICE" would move tasks away from their local data, so skip such services.
         var hasLocalData = active.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));

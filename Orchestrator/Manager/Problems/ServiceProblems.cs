@@ -27,7 +27,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private Explainer? _explainer;
     private int _explained;
 
-    public IEnumerable<Problem> All() => state.Services.Values
+    public IEnumerable<Problem> All() => CandidateServices()
         .Select(service => OfUnplacedGlobal(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
         .OfType<Problem>();
 
@@ -36,6 +36,25 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         service.Spec.Name + (service.Namespace.Length == 0 ? "" : $" in namespace {service.Namespace}");
 
     public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
+
+    /// <summary>Skips the replicated services in good health cheaply, because they are scanned all the time.</summary>
+    private IEnumerable<Service> CandidateServices()
+    {
+        Func<ServiceTask, bool> isSuspect = IsSuspect;
+        foreach (var service in state.Services.Values)
+        {
+            var (tasks, revision) = (state.TasksOf(service.Id), service.TemplateRevision);
+            // A task that is being replaced does not count, so that no slot counts twice.
+            var filledSlots = tasks.CountWhere(
+                task => task is { Desired: TaskState.Running, Eviction: null } && task.Revision == revision);
+            if (service.Spec.Mode.Kind != ModeKind.Replicated || (ulong)filledSlots < state.ReplicasOf(service)
+                || tasks.CountWhere(isSuspect) > 0)
+                yield return service;
+        }
+    }
+
+    private bool IsSuspect(ServiceTask task) => TaskEnds.HasFailed(task)
+        || (task.Desired <= TaskState.Complete && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
 
     /// <summary>Reports a global service that has no task, which happens when no node is eligible.</summary>
     private static Problem? OfUnplacedGlobal(Service service, IEnumerable<ServiceTask> tasks)

@@ -65,6 +65,9 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         return false;
     }
 
+    /// <summary>Unlike an enumeration, this allocates nothing, which suits periodic scans of many small maps.</summary>
+    public int CountWhere(Func<T, bool> matches) => _root is null ? 0 : CountBelow(_root, matches);
+
     /// <summary>A read-only view without the values that the filter rejects. It copies nothing.</summary>
     public SortedMap<T> Filtered(Func<T, bool> filter) => new(Root, _count, filter);
 
@@ -129,6 +132,17 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     }
 
     private bool IsVisible(T value) => _filter is null || _filter(value);
+
+    private int CountBelow(Page<T> page, Func<T, bool> matches)
+    {
+        var count = 0;
+        for (var i = 0; i < page.Count; i++)
+            if (page is not Leaf<T> leaf)
+                count += CountBelow(((Branch<T>)page).Slots.ValueAt(i), matches);
+            else if (IsVisible(leaf.Slots.ValueAt(i)) && matches(leaf.Slots.ValueAt(i)))
+                count++;
+        return count;
+    }
 
     private IEnumerable<Leaf<T>> Leaves() => _root switch
     {

@@ -160,7 +160,7 @@ internal static class ServicePrivileges
         if (caller.Has(SkipChecks))
             return;
         var group = ServiceReach.TransitiveClosure(service, linked =>
-            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentTasks(state, linked)));
+            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentServicesOf(state, linked)));
         foreach (var linked in group)
         {
             var subject = $"service {linked.Spec.Name}"
@@ -205,7 +205,7 @@ internal static class ServicePrivileges
     /// <summary>Rejects untrusted dependents, which would inherit the service's new access without any check.</summary>
     private static void RequireTrustedDependents(Caller caller, StateSnapshot state, Service service)
     {
-        var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.DependentTasks(state, source));
+        var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.DependentServicesOf(state, source));
         // A restricted dependent is trusted only if the caller wrote all its revisions.
         foreach (var dependent in group.Skip(1))
             if (ServiceReach.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
