@@ -79,6 +79,13 @@ internal sealed class WriteLedger
         }
     }
 
+    /// <summary>Stops checking writes whose loss or survival has been reported.</summary>
+    public void Forget(ImmutableHashSet<int> writes)
+    {
+        lock (_lock)
+            (Required, Discarded) = (Required.Except(writes), Discarded.Except(writes));
+    }
+
     public static void RequireNone(IEnumerable<int> writes, string description)
     {
         var numbers = string.Join(' ', writes.Order());

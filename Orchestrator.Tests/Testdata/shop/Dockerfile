@@ -1,0 +1,3 @@
+FROM busybox:local
+COPY app.sh /bin/app
+COPY version /version
