@@ -17,7 +17,7 @@ public static class ControllerInstruments
     public static void CountRestarts(Transaction committed)
     {
         foreach (var change in committed.Changes)
-            if (change is { BasedOn: 0, Value: ServiceTask { Restart.Failures: > 0 } })
+            if (change is { BaseVersion: 0, Value: ServiceTask { Restart.Failures: > 0 } })
                 Restarts.Add(1);
     }
 }

@@ -41,8 +41,8 @@ public sealed class ControllerQueue(IController controller, Func<double> random)
     public ImmutableArray<Transaction> Decide(ReconcileContext context, string key, DateTimeOffset now)
     {
         var decision = controller.Decide(context, key);
-        if (decision.WakeAt is { } wakeAt)
-            _queue.Add(key, DueAt(wakeAt - context.Now, now));
+        if (decision.RequeueAt is { } requeueAt)
+            _queue.Add(key, DueAt(requeueAt - context.Now, now));
         return decision.Parts;
     }
 

@@ -24,7 +24,7 @@ public interface IController
     }
 }
 
-public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateTimeOffset? WakeAt)
+public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateTimeOffset? RequeueAt)
 {
     /// <summary>Limits the changes per part, and so a log entry's size. A task's row can reach about 10 KB.</summary>
     internal const int MaxPartSize = 500;
@@ -32,10 +32,10 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
     /// <summary>Splits only between slots, so that the changes of one slot stay atomic.</summary>
     public static ControllerDecision Of(Decision decision)
     {
-        var conditions = decision.Changes.Where(change => change.Kind == ChangeKind.Require).ToArray();
+        var conditions = decision.Changes.Where(change => change.Kind == ChangeKind.Precondition).ToArray();
         var parts = ImmutableArray.CreateBuilder<Transaction>();
         var part = new List<Change>();
-        foreach (var change in decision.Changes.Where(change => change.Kind != ChangeKind.Require))
+        foreach (var change in decision.Changes.Where(change => change.Kind != ChangeKind.Precondition))
         {
             if (part.Count >= MaxPartSize && !HaveSameSlot(part[^1], change))
             {
@@ -46,7 +46,7 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
         }
         if (part.Count > 0)
             parts.Add(new Transaction { Changes = [.. conditions, .. part] });
-        return new(parts.ToImmutable(), decision.WakeAt);
+        return new(parts.ToImmutable(), decision.RequeueAt);
     }
 
     private static bool HaveSameSlot(Change previous, Change other) =>
@@ -54,7 +54,7 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
 }
 
 /// <summary>A reconciler's result: related changes, and when to reconcile again without a state change.</summary>
-public sealed record Decision(ImmutableArray<Change> Changes, DateTimeOffset? WakeAt)
+public sealed record Decision(ImmutableArray<Change> Changes, DateTimeOffset? RequeueAt)
 {
     public static Decision Nothing { get; } = new([], null);
 }

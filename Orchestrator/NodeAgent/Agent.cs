@@ -35,7 +35,7 @@ public sealed partial class Agent : IDisposable
     private readonly LocalPorts _ports;
     private readonly Worker _worker;
     private readonly AgentStateFile _stateFile;
-    private readonly ManagerRoster _managers;
+    private readonly ManagerList _managers;
     private readonly Fence _fence; // stops at-most-once (exclusive) tasks when the lease from the leader expires
     private readonly SessionStatus _status = new();
     private readonly SessionLoop _sessions;
@@ -93,9 +93,9 @@ public sealed partial class Agent : IDisposable
             _imageGuard.ImagesChanged();
         };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
-        _ports = new LocalPorts(context.Network, runners.Records, () => _engineMonitor.Current.RunsImages);
+        _ports = new LocalPorts(context.Network, runners.Records, () => _engineMonitor.Current.RunsContainers);
         _worker = new Worker(context, runners, outbox, _lister) { ListFailed = _engineMonitor.RequestRefresh };
-        _managers = new ManagerRoster(context.Options.Managers, context.Options.BootstrapManagers);
+        _managers = new ManagerList(context.Options.Managers, context.Options.BootstrapManagers);
         _stateFile = new AgentStateFile(
             context, () => new AgentState { Tasks = runners.Records(), Session = _managers.Settings });
         var networks = new KnownNetworks();
@@ -139,7 +139,7 @@ public sealed partial class Agent : IDisposable
     /// <inheritdoc cref="SessionStatus.Failure"/>
     public SessionFailure? SessionFailure => _status.Failure;
 
-    /// <inheritdoc cref="ManagerRoster.Suggest"/>
+    /// <inheritdoc cref="ManagerList.Suggest"/>
     public void SuggestManager(string manager) => _managers.Suggest(manager);
 
     /// <inheritdoc cref="TrustReconciler.TryCatchUpAsync"/>

@@ -24,7 +24,7 @@ public sealed record AgentOptions
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
     /// <summary>See <see cref="Core.Options.HostAccessSetting"/>.</summary>
-    public AgentAbilities AllowedHostAccess { get; init; }
+    public AgentCapabilities AllowedHostAccess { get; init; }
 
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
     public FreeSpaceThreshold MinFreeDisk { get; init; }
@@ -59,7 +59,7 @@ public sealed record AgentOptions
     public int MaxStreams { get; init; } = 256;
 
     /// <summary>The interval of the full resync, which covers lost events.</summary>
-    public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
+    public TimeSpan ResyncInterval { get; init; } = TimeSpan.FromSeconds(30);
 
     public TimeSpan DescribeInterval { get; init; } = TimeSpan.FromSeconds(20);
 
@@ -67,7 +67,7 @@ public sealed record AgentOptions
     public Action NodeRemoved { get; init; } = static () => { };
 
     /// <summary>Encrypts the agent's state file while autolock is on.</summary>
-    public DiskSeal Seal { get; init; } = DiskSeal.None;
+    public DiskEncryption Encryption { get; init; } = DiskEncryption.None;
 
     /// <summary>
     /// Whether the node may follow a CA rotation to these roots yet. A manager waits until its snapshot has them:

@@ -29,7 +29,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
             return new AgentState();
         try
         {
-            return RecordSerializer.Deserialize<AgentState>(agent.Options.Seal.ReadFile(_path));
+            return RecordSerializer.Deserialize<AgentState>(agent.Options.Encryption.ReadFile(_path));
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
@@ -65,7 +65,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
         try
         {
             lock (_saving)
-                agent.Options.Seal.WriteFile(_path, RecordSerializer.Serialize(current()));
+                agent.Options.Encryption.WriteFile(_path, RecordSerializer.Serialize(current()));
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -14,7 +14,7 @@ internal sealed class ClientSession(UInt128 client)
     public ulong LastUsed { get; set; }
 
     /// <summary>The lowest sequence number whose result may still be cached.</summary>
-    public ulong Floor { get; private set; } = 1;
+    public ulong LowWatermark { get; private set; } = 1;
 
     public IEnumerable<KeyValuePair<ulong, Applied>> Results => _results.OrderBy(result => result.Key);
 
@@ -31,8 +31,8 @@ internal sealed class ClientSession(UInt128 client)
 
     public void DropBelow(ulong below)
     {
-        Floor = Math.Max(Floor, below);
-        while (_results.Count > 0 && _sequences.Peek() < Floor)
+        LowWatermark = Math.Max(LowWatermark, below);
+        while (_results.Count > 0 && _sequences.Peek() < LowWatermark)
             _results.Remove(_sequences.Dequeue());
     }
 }

@@ -20,15 +20,15 @@ internal sealed class ClientSessions(
     private readonly LinkedList<ClientSession> _byUse = [];
 
     // The highest index that an evicted client used.
-    private ulong _forgottenThrough;
+    private ulong _expiredThrough;
 
     /// <summary>Decides whether to apply the command, or returns the result of an earlier copy.</summary>
     public DedupResult Begin(in CommandEnvelope envelope, ulong index)
     {
         if (!_byClient.TryGetValue(envelope.Client, out var known))
         {
-            if (envelope.IsRetry && envelope.StartIndex < _forgottenThrough)
-                return DedupResult.Forgotten;
+            if (envelope.IsRetry && envelope.StartIndex < _expiredThrough)
+                return DedupResult.Expired;
             AddSession(envelope.Client, index).DropBelow(envelope.LowestOutstanding);
             return DedupResult.New;
         }
@@ -37,25 +37,25 @@ internal sealed class ClientSessions(
         session.DropBelow(envelope.LowestOutstanding);
         if (session.TryGet(envelope.Sequence, out var result))
             return new DedupResult(DedupKind.Repeated, result);
-        return envelope.Sequence < session.Floor ? DedupResult.Forgotten : DedupResult.New;
+        return envelope.Sequence < session.LowWatermark ? DedupResult.Expired : DedupResult.New;
     }
 
     /// <summary>Stores the result of a command that was <see cref="DedupKind.New"/>.</summary>
     public void End(in CommandEnvelope envelope, Applied result) =>
         _byClient[envelope.Client].Value.Add(envelope.Sequence, result, maxResults);
 
-    public SessionsImage ToSnapshot() => new()
+    public SerializedSessions ToSnapshot() => new()
     {
-        ForgottenThrough = _forgottenThrough,
-        Clients = [.. _byUse.Select(ClientImage.Of)],
+        ExpiredThrough = _expiredThrough,
+        Clients = [.. _byUse.Select(SerializedClient.Of)],
     };
 
-    public void Restore(SessionsImage image)
+    public void Restore(SerializedSessions serialized)
     {
         _byClient.Clear();
         _byUse.Clear();
-        _forgottenThrough = image.ForgottenThrough;
-        foreach (var client in image.Clients)
+        _expiredThrough = serialized.ExpiredThrough;
+        foreach (var client in serialized.Clients)
             client.RestoreResultsInto(AddSession(client.Id, client.LastUsed));
     }
 
@@ -71,7 +71,7 @@ internal sealed class ClientSessions(
     private void EvictOldest()
     {
         var oldest = _byUse.First!.Value;
-        _forgottenThrough = Math.Max(_forgottenThrough, oldest.LastUsed);
+        _expiredThrough = Math.Max(_expiredThrough, oldest.LastUsed);
         _byUse.RemoveFirst();
         _byClient.Remove(oldest.Client);
     }
@@ -89,7 +89,7 @@ internal readonly record struct DedupResult(DedupKind Kind, Applied Result = def
 {
     public static DedupResult New { get; } = new(DedupKind.New);
 
-    public static DedupResult Forgotten { get; } = new(DedupKind.Forgotten);
+    public static DedupResult Expired { get; } = new(DedupKind.Expired);
 }
 
 internal enum DedupKind
@@ -101,5 +101,5 @@ internal enum DedupKind
     Repeated,
 
     /// <summary>It is no longer known whether a copy was applied, so this one is not applied.</summary>
-    Forgotten,
+    Expired,
 }

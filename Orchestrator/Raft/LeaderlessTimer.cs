@@ -21,17 +21,17 @@ internal sealed class LeaderlessTimer(NodeLoopContext context)
         var leaderless = now - _since;
         if (leaderless <= _options.ElectionTicks)
             return null;
-        var margin = Margin();
-        return leaderless > _options.MaxElectionTicks || margin < 0 ? Describe(margin) : null;
+        var tolerance = Tolerance();
+        return leaderless > _options.MaxElectionTicks || tolerance < 0 ? Describe(tolerance) : null;
     }
 
     /// <summary>Why pending requests should fail; null while they should keep waiting.</summary>
     public string? TimeoutReason(long now) =>
-        now - _since > MaxFailedElections * _options.MaxElectionTicks ? Describe(Margin()) : null;
+        now - _since > MaxFailedElections * _options.MaxElectionTicks ? Describe(Tolerance()) : null;
 
-    private int Margin() => QuorumMargin.Of(context.Core.Membership, member => context.IsReachable(member.Id));
+    private int Tolerance() => FaultTolerance.Of(context.Core.Membership, member => context.IsReachable(member.Id));
 
-    private static string Describe(int margin) => margin < 0
-        ? $"the managers have no leader: for a quorum, {-margin} more must be running and reachable from this manager"
+    private static string Describe(int tolerance) => tolerance < 0
+        ? $"the managers have no leader: for a quorum, {-tolerance} more must be running and reachable from this manager"
         : "the managers have no leader and cannot elect one: check their logs and the network between them";
 }

@@ -42,7 +42,7 @@ internal sealed class LogApplier(
         context.SetApplied(Index);
         _snapshots.Reset();
         membershipChanges.Complete(_applied.Position);
-        proposals.ParkAll(); // commands inside the snapshot are never applied here, so they are proposed again
+        proposals.RequeueAll(); // commands inside the snapshot are never applied here, so they are proposed again
     }
 
     private void Apply(LogEntry entry)

@@ -21,7 +21,7 @@ public sealed class MembershipChanges(RaftNode node)
         var learner = RequireMember(core, id);
         var match = core.Progress.FirstOrDefault(peer => peer.Id == id).Match;
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
-        return Submit(core, core.Membership.Promote(id), result => result == ProposeResult.NotAllowed && !learner.Votes
+        return Submit(core, core.Membership.Promote(id), result => result == ProposeResult.NotAllowed && !learner.IsVoter
             ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
                 + "behind and would delay the other managers: check that it is reachable, and wait until it "
                 + "has caught up")
@@ -36,10 +36,10 @@ public sealed class MembershipChanges(RaftNode node)
         {
             RequireMember(core, id);
             var next = core.Membership.Remove(id);
-            var margin = QuorumMargin.Of(next, member => node.IsReachable(member.Id));
-            if (margin < 0 && !force)
+            var tolerance = FaultTolerance.Of(next, member => node.IsReachable(member.Id));
+            if (tolerance < 0 && !force)
                 throw new MembershipException(MembershipFailure.NoQuorumLeft, "the remaining voting managers would "
-                    + $"lose quorum, which needs {-margin} more to be reachable. Bring the unreachable managers back "
+                    + $"lose quorum, which needs {-tolerance} more to be reachable. Bring the unreachable managers back "
                     + "first, or force the removal if they are permanently lost");
             return Submit(core, next);
         }, ct);

@@ -39,7 +39,7 @@ public static class NewGroup
         RaftNodeOptions options, RaftContext context, ulong index, ReadOnlyMemory<byte> state)
     {
         var storageOptions = NodeOpener.StorageOptions(options, context);
-        var snapshot = new StoredSnapshot(new LogPosition(index, 1), storageOptions.IfNew.Initial, state);
+        var snapshot = new StoredSnapshot(new LogPosition(index, 1), storageOptions.InitialMember.Initial, state);
         RaftStorage.Create(storageOptions, snapshot, context.Disk, context.Ids.Fill);
     }
 }

@@ -128,7 +128,7 @@ internal sealed class NodeLoop
             _proposals.FailAll(ProposalFailure.NoLeader, reason);
             _reads.FailAll(ProposalFailure.NoLeader, reason);
         }
-        _proposals.SendParked(_core, _now); // those that wait to be sent again, as after a leader change
+        _proposals.SendRequeued(_core, _now); // those that wait to be sent again, as after a leader change
         _reads.Request(_core, _now);
     }
 
@@ -203,8 +203,8 @@ internal sealed class NodeLoop
                 _isFlushing = true;
                 _disk.Save(flush, installed => Flushed(flush, installed));
             }
-            foreach (var refused in ready.Refused)
-                _proposals.Reject(refused.Ticket, refused.Reason);
+            foreach (var rejected in ready.Rejected)
+                _proposals.Reject(rejected.RequestId, rejected.Reason);
             applied += _applier.Apply(ready);
             foreach (var result in ready.Reads)
                 _reads.OnReadIndex(result);
@@ -222,8 +222,8 @@ internal sealed class NodeLoop
         if (leader == _leader)
             return;
         _leader = leader;
-        _proposals.ParkAll();
-        _proposals.SendParked(_core, _now);
+        _proposals.RequeueAll();
+        _proposals.SendRequeued(_core, _now);
         _reads.Request(_core, _now);
     }
 

@@ -27,7 +27,7 @@ internal static class NodeOpener
         return new NewMember(id, new Membership
         {
             Incarnation = (ulong)context.Ids.NextNumber(),
-            Members = [new Member(id, options.Node, options.Address, Votes: true)],
+            Members = [new Member(id, options.Node, options.Address, IsVoter: true)],
         });
     }
 
@@ -35,8 +35,8 @@ internal static class NodeOpener
     {
         Directory = options.Directory,
         Node = options.Node,
-        IfNew = context.InitialMember ?? BootstrapMember(options, context),
-        Seal = context.Seal,
+        InitialMember = context.InitialMember ?? BootstrapMember(options, context),
+        Encryption = context.Encryption,
         SegmentBytes = options.SegmentBytes,
         KeptEntries = options.KeptEntries,
         KeptBytes = options.KeptBytes,
@@ -61,7 +61,7 @@ internal static class NodeOpener
             Start = new AppliedState(start.Snapshot, start.Membership),
             Inbox = new NodeInbox(options, wake.Set),
             Wake = wake,
-            StatusPublisher = new StatusBoard(new MemberStatus
+            StatusPublisher = new StatusBroadcaster(new MemberStatus
             {
                 Self = self,
                 Membership = core.Membership,

@@ -10,7 +10,7 @@ namespace Orchestrator.Raft;
 internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong startIndex)
 {
     private readonly SortedDictionary<ulong, Proposal> _all = [];
-    private readonly List<Proposal> _parked = [];
+    private readonly List<Proposal> _requeued = [];
     private ulong _next = 1;
     private long _bytes;
 
@@ -32,21 +32,21 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         Send(proposal, core, now);
     }
 
-    public void SendParked(RaftCore core, long now)
+    public void SendRequeued(RaftCore core, long now)
     {
-        if (_parked.Count == 0 || core.Leader.IsNone)
+        if (_requeued.Count == 0 || core.Leader.IsNone)
             return;
-        var toResend = _parked.ToArray();
-        _parked.Clear();
+        var toResend = _requeued.ToArray();
+        _requeued.Clear();
         foreach (var proposal in toResend.Where(proposal => _all.ContainsKey(proposal.Sequence)))
             Send(proposal, core, now);
     }
 
     /// <summary>Parks all proposals for resending, because the old leader may have lost them.</summary>
-    public void ParkAll()
+    public void RequeueAll()
     {
         foreach (var proposal in _all.Values)
-            Park(proposal);
+            Requeue(proposal);
     }
 
     /// <summary>Fails timed-out proposals, and parks unconfirmed forwarded ones for resending.</summary>
@@ -63,7 +63,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
                 Fail(proposal.Sequence, ProposalFailure.Overloaded, "the managers did not confirm it within "
                     + $"{options.ProposalTimeout.TotalSeconds:0.#} s");
             else if (!isLeader && now - proposal.SentAt > options.MaxElectionTicks)
-                Park(proposal);
+                Requeue(proposal);
         }
     }
 
@@ -123,17 +123,17 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
                 Fail(proposal.Sequence, ProposalFailure.Overloaded, "too many changes are waiting for a quorum");
                 break;
             default:
-                Park(proposal);
+                Requeue(proposal);
                 break;
         }
     }
 
-    private void Park(Proposal proposal)
+    private void Requeue(Proposal proposal)
     {
         if (proposal.AwaitsResend)
             return;
         proposal.AwaitsResend = true;
-        _parked.Add(proposal);
+        _requeued.Add(proposal);
     }
 
     private void Fail(ulong sequence, ProposalFailure failure, string reason)

@@ -4,15 +4,15 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>Pending read barriers, batched into ReadIndex requests. Used by the node's loop only.</summary>
-/// <param name="firstTicket">the first request ID; random, so that IDs are not reused after a restart</param>
-internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicket)
+/// <param name="firstRequestId">the first request ID; random, so that IDs are not reused after a restart</param>
+internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstRequestId)
 {
     private const int MaxWaiting = 16 * 1024;
 
     private readonly List<NodeRequest.Read> _new = [];
     private readonly Dictionary<ulong, ReadBatch> _inFlight = [];
     private readonly List<ReadBatch> _confirmed = [];
-    private ulong _ticket = firstTicket;
+    private ulong _requestId = firstRequestId;
     private int _waiting;
 
     public void Add(NodeRequest.Read read, long now)
@@ -32,15 +32,15 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     {
         if (_new.Count == 0 || core.Leader.IsNone)
             return;
-        _inFlight.Add(++_ticket, new ReadBatch([.. _new]) { SentAt = now });
+        _inFlight.Add(++_requestId, new ReadBatch([.. _new]) { SentAt = now });
         _new.Clear();
-        core.Read(_ticket);
+        core.Read(_requestId);
     }
 
     /// <summary>Handles a ReadIndex result. Rejected reads are retried at the next tick.</summary>
     public void OnReadIndex(ReadReady result)
     {
-        if (!_inFlight.Remove(result.Ticket, out var batch))
+        if (!_inFlight.Remove(result.RequestId, out var batch))
             return;
         if (result.Index == 0)
             _new.AddRange(batch.Reads);
@@ -65,11 +65,11 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     {
         if (_waiting == 0)
             return;
-        foreach (var (ticket, batch) in _inFlight.ToArray())
+        foreach (var (requestId, batch) in _inFlight.ToArray())
         {
             if (now - batch.SentAt <= options.MaxElectionTicks)
                 continue;
-            _inFlight.Remove(ticket);
+            _inFlight.Remove(requestId);
             _new.AddRange(batch.Reads);
         }
         var reason = $"the managers did not respond within {options.ProposalTimeout.TotalSeconds:0.#} s";

@@ -18,8 +18,8 @@ public sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimeProv
 
     public IdSource Ids { get; init; } = IdSource.Secure;
 
-    /// <inheritdoc cref="RaftStorageOptions.Seal"/>
-    public DiskSeal? Seal { get; init; }
+    /// <inheritdoc cref="RaftStorageOptions.Encryption"/>
+    public DiskEncryption? Encryption { get; init; }
 
     /// <summary>The member's identity for a new directory; null to bootstrap a new group.</summary>
     public NewMember? InitialMember { get; init; }
@@ -46,7 +46,7 @@ internal sealed class NodeLoopContext
 
     public required Signal Wake { get; init; }
 
-    public required StatusBoard StatusPublisher { get; init; }
+    public required StatusBroadcaster StatusPublisher { get; init; }
 
     public required RaftContext Dependencies { get; init; }
 

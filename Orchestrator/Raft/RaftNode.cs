@@ -88,7 +88,7 @@ public sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// </summary>
     /// <exception cref="ProposalException">the node is stopping</exception>
     /// <exception cref="LogException">an entry cannot be applied</exception>
-    public async Task ReadUnconfirmedAsync(IStateMachine machine, CancellationToken ct)
+    public async Task ReadUncommittedAsync(IStateMachine machine, CancellationToken ct)
     {
         (Action<IBufferWriter<byte>> Write, ulong Index, ImmutableArray<LogEntry> Entries) captured = default;
         await CallAsync(

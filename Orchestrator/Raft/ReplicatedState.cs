@@ -61,8 +61,8 @@ internal sealed class ReplicatedState(IStateMachine machine)
         {
             var length = SessionsLength(snapshot.Span);
             var sessions = length is { } bytes
-                ? RecordSerializer.Deserialize<SessionsImage>(snapshot.Slice(HeaderSize, bytes))
-                : new SessionsImage();
+                ? RecordSerializer.Deserialize<SerializedSessions>(snapshot.Slice(HeaderSize, bytes))
+                : new SerializedSessions();
             var state = machine.ReadSnapshot(index, length is { } skip ? snapshot[(HeaderSize + skip)..] : snapshot);
             return () =>
             {
@@ -93,13 +93,13 @@ internal sealed class ReplicatedState(IStateMachine machine)
         if (dedup.Kind == DedupKind.New)
         {
             result = envelope.FenceTerm != 0 && envelope.FenceTerm != entry.Term
-                ? new Applied(entry.Index, new Refusal(RefusalKind.Stale, FencedProposer.Subject))
+                ? new Applied(entry.Index, new Rejection(RefusalKind.Stale, FencedProposer.Subject))
                 : machine.Apply(entry.Index, envelope.Command);
             _sessions.End(envelope, result);
         }
         return new AppliedCommand(envelope.Client, envelope.Sequence)
         {
-            Result = dedup.Kind == DedupKind.Forgotten ? null : result,
+            Result = dedup.Kind == DedupKind.Expired ? null : result,
         };
     }
 

@@ -87,10 +87,10 @@ internal sealed class NetworkNewsBenchmark
         Mode = new ServiceMode { Replicas = TasksOfEach },
     };
 
-    private void Take(NetworkSet set)
+    private void Take(NetworkUpdate set)
     {
         lock (_gate)
-            if (_awaited is { } awaited && set.Tasks.Any(task => task.Id == awaited.Task && task.Serves == awaited.Serves)
+            if (_awaited is { } awaited && set.Tasks.Any(task => task.Id == awaited.Task && task.IsReady == awaited.Serves)
                 && ++awaited.Heard == Nodes)
                 awaited.Everywhere.TrySetResult();
     }

@@ -111,7 +111,7 @@ internal sealed class RaftGroupHost : IAsyncDisposable
     public async Task ProposeAsync(params Change[] changes)
     {
         var applied = await Manager.Proposer.ProposeAsync(Transaction.Of(changes), CancellationToken.None);
-        if (applied.Refusal is { } refusal)
+        if (applied.Rejection is { } refusal)
             throw new AssertionException($"refused: {refusal}");
     }
 

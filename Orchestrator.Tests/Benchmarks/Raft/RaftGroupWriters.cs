@@ -33,7 +33,7 @@ internal sealed class RaftGroupWriters
     {
         var command = Encode(_services[client]);
         var applied = await _host.Manager.Proposer.ProposeAsync(command, CancellationToken.None);
-        if (applied.Refusal is { } refusal)
+        if (applied.Rejection is { } refusal)
             throw new AssertionException($"refused: {refusal}");
         var meta = _services[client].Meta with { Version = applied.Index };
         _services[client] = _services[client] with { Meta = meta };

@@ -50,7 +50,7 @@ internal sealed class PlacementBenchmark
         var start = Stopwatch.GetTimestamp();
         await Task.WhenAll(Enumerable.Range(0, Services).Select(
             number => CreateAsync(group, $"service-{round}-{number}", replicas)));
-        await UntilAsync(group, state => state.Tasks.Count == tasks && !state.HasUnplacedTasks, ct);
+        await UntilAsync(group, state => state.Tasks.Count == tasks && !state.HasUnscheduledTasks, ct);
         var seconds = Stopwatch.GetElapsedTime(start).TotalSeconds;
         await Eventually.True("all tasks run", () => group.Store.Current.Tasks.Values.All(
             task => task is { NodeId: not null, Status.State: TaskState.Running }), Limit);

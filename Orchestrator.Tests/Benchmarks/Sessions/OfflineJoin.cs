@@ -38,7 +38,7 @@ internal static class OfflineJoin
             foreach (var part in rows.Chunk(SimulatedNodes.RowsAtOnce))
             {
                 var applied = await new FormatGuard(store, log).ProposeAsync(Transaction.Of([.. part.Select(Change.Create)]), ct);
-                Assert.That(applied.Refusal, Is.Null);
+                Assert.That(applied.Rejection, Is.Null);
             }
             return store.Current.Cluster!;
         }

@@ -13,7 +13,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<AgentMessage> _outgoing = Channel.CreateUnbounded<AgentMessage>();
     private readonly ScriptedAgent _session;
-    private readonly Action<NetworkSet>? _onNetworkSet;
+    private readonly Action<NetworkUpdate>? _onNetworkSet;
     private readonly Task _loops;
 
     private readonly Lock _gate = new();
@@ -28,7 +28,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     private int _next;
     private long _confirmed;
 
-    private SimulatedAgent(ScriptedAgent session, Action<NetworkSet>? onNetworkSet, string hostname)
+    private SimulatedAgent(ScriptedAgent session, Action<NetworkUpdate>? onNetworkSet, string hostname)
     {
         (_session, _onNetworkSet) = (session, onNetworkSet);
         (_random, _usageTicks) = (new Random((int)StableHash.Of(hostname)), session.Settings.UsagePeriod.Ticks);
@@ -48,11 +48,11 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     /// <summary>Completes when the manager has sent the first set of tasks: the node is ready.</summary>
     /// <param name="onNetworkSet">receives each network set; the agent acknowledges the set immediately</param>
     public static async Task<SimulatedAgent> ConnectAsync(
-        HttpClient client, NodeDescription description, Action<NetworkSet>? onNetworkSet, CancellationToken ct)
+        HttpClient client, NodeDescription description, Action<NetworkUpdate>? onNetworkSet, CancellationToken ct)
     {
         var session = await ScriptedAgent.OpenAsync(client, ct);
         await session.SayAsync(new AgentHello { Description = description }, ct);
-        while (await session.ReceiveAnyAsync(ct) is NetworkSet)
+        while (await session.ReceiveAnyAsync(ct) is NetworkUpdate)
         {
             // The receipt for the next network set also acknowledges this one.
         }
@@ -90,14 +90,14 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                 case AssignmentSet set:
                     Follow(set);
                     break;
-                case NetworkSet set:
+                case NetworkUpdate set:
                     _onNetworkSet?.Invoke(set);
-                    _outgoing.Writer.TryWrite(new NetworkReceipt { Number = set.ResultsIn });
+                    _outgoing.Writer.TryWrite(new NetworkAck { Number = set.ResultsIn });
                     break;
                 case SessionSettings settings:
                     Interlocked.Exchange(ref _usageTicks, settings.UsagePeriod.Ticks);
                     break;
-                case StatusReceipt receipt:
+                case StatusAck receipt:
                     Confirm(receipt.Number);
                     break;
             }

@@ -25,7 +25,7 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     /// <summary>Connects the nodes to the in-process leader. Completes when all are ready.</summary>
     /// <param name="told">receives each node's network sets; null for nodes without networking</param>
     public static async Task<SimulatedNodes> StartAsync(
-        RaftGroupHost group, int count, CancellationToken ct, Action<NetworkSet>? told = null) =>
+        RaftGroupHost group, int count, CancellationToken ct, Action<NetworkUpdate>? told = null) =>
         await ConnectAsync(await JoinAsync(group, count, told is not null), group.Address, ct, told);
 
     /// <summary>Creates each node's record and certificate. A node is down until it has a session.</summary>
@@ -53,7 +53,7 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     /// <param name="address">the leader's <c>ip:port</c></param>
     /// <param name="told">receives each node's network sets; null for nodes without networking</param>
     public static async Task<SimulatedNodes> ConnectAsync(
-        ImmutableArray<SimulatedNode> joined, string address, CancellationToken ct, Action<NetworkSet>? told = null)
+        ImmutableArray<SimulatedNode> joined, string address, CancellationToken ct, Action<NetworkUpdate>? told = null)
     {
         var nodes = new SimulatedNodes();
         try
@@ -90,7 +90,7 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     };
 
     private static async Task<SimulatedAgent> ConnectAsync(
-        SimulatedNode node, string address, TimeSpan ping, Action<NetworkSet>? told, CancellationToken ct)
+        SimulatedNode node, string address, TimeSpan ping, Action<NetworkUpdate>? told, CancellationToken ct)
     {
         var connector = ClusterConnector.ForNode(new LiveIdentity(node.Identity), TimeProvider.System);
         var client = connector.CreateStreamingClient(address, ping);

@@ -34,7 +34,7 @@ internal sealed class RecoveredMember
             {
                 Directory = directory,
                 Node = node,
-                IfNew = new NewMember(MemberId.None, new Membership { Incarnation = 0 }),
+                InitialMember = new NewMember(MemberId.None, new Membership { Incarnation = 0 }),
                 KeptEntries = int.MaxValue,
                 KeptBytes = long.MaxValue,
             },

@@ -103,7 +103,7 @@ internal sealed class ProxyRouterTests
         var host = lab.Hosts[0];
         await using var backend = await Backend.StartAsync(lab, 1);
         await lab.ClientSpace.WaitProxiedAsync(host.Address, Url);
-        var obstacle = Directory.CreateDirectory($"{host.Settings.NamesFile}.new");
+        var obstacle = Directory.CreateDirectory($"{host.Settings.DnsTableFile}.new");
         try
         {
             var web = lab.Services["web"];
@@ -132,7 +132,7 @@ internal sealed class ProxyRouterTests
         var joined = new AssignedNetwork { Network = lab.Networks[RouterLab.Network], Address = "10.0.1.50" };
         var row = backend.Task.Row with
         {
-            Id = new TaskId("next"), Serves = false, Addresses = [new NetworkAddress { Network = joined.Network.Id, Address = joined.Address }],
+            Id = new TaskId("next"), IsReady = false, Addresses = [new NetworkAddress { Network = joined.Network.Id, Address = joined.Address }],
         };
         Programs.Kill(proxy, "STOP");
         host.Network.Receive(lab.SetFor(host) with { Tasks = [backend.Task.Row, row] });
@@ -173,7 +173,7 @@ internal sealed class ProxyRouterTests
         await using var backend = await Backend.StartAsync(lab, 1);
         await Eventually.True("the error", () => host.Network.Description.ProxyError == "the proxy failed to start: out of order");
         Assert.That(host.Network.Description.Error, Is.Empty);
-        Assert.That(host.Network.Description.TakenPorts.Single(), Does.StartWith("tcp/80 "));
+        Assert.That(host.Network.Description.PortConflicts.Single(), Does.StartWith("tcp/80 "));
         var address = lab.Services["web"].Endpoints[0].Address;
         await Eventually.Get("a direct call", () => backend.Task.Space.EchoAsync(address, "http://web:8080/"), echo => !echo.IsProxied);
     }

@@ -87,7 +87,7 @@ public sealed class PushedImageLabTests
         var pushed = await _cluster.PushAsync(Legacy(image, _base, Layer("version", $"from{source}")), "--node", $"host{source}");
         pushed.Succeeded();
         Assert.That(pushed.Errors, Does.Contain("sent 1 of 2 layers"));
-        await _cluster.Lab.DockerAsync(source, "rmi", "earlier:1", PushedReference.InEngine(earlier));
+        await _cluster.Lab.DockerAsync(source, "rmi", "earlier:1", PushedReference.EngineNameOf(earlier));
         await CreateAsync("--mode", "global", "--pull", "never", image);
         await WaitVersionsAsync($"from{source}", $"from{source}", $"from{source}");
     }
@@ -101,7 +101,7 @@ public sealed class PushedImageLabTests
             "service", "create", "-d", "--name", "web", "--replicas", "0", "--constraint", "node.hostname==host2", "lost:1")).Succeeded();
         await Eventually.Get("a pin", () => PinsAsync(2), pins => pins.Length > 0);
         // The node would load the image again from its own archive, so that is damaged too.
-        var id = (await _cluster.Lab.DockerAsync(2, "image", "inspect", "-f", "{{.Id}}", PushedReference.InEngine(pushed))).Trim();
+        var id = (await _cluster.Lab.DockerAsync(2, "image", "inspect", "-f", "{{.Id}}", PushedReference.EngineNameOf(pushed))).Trim();
         var archive = $"{_cluster.Daemon(2).DataDirectory}/agent/images.json.archives/{id.Split(':')[1]}.tar";
         await Eventually.Get("an archive", () => Task.FromResult(File.Exists(archive)), exists => exists);
         await File.WriteAllTextAsync(archive, "damaged");
@@ -282,7 +282,7 @@ public sealed class PushedImageLabTests
         return announced is null ? await reader.ReadToEndAsync().WaitAsync(Eventually.Patience) : "";
     }
 
-    private Task<string> PinsAsync(int host) => _cluster.Lab.DockerAsync(host, "ps", "-aq", "-f", $"label={LabelNames.Inert}");
+    private Task<string> PinsAsync(int host) => _cluster.Lab.DockerAsync(host, "ps", "-aq", "-f", $"label={LabelNames.Placeholder}");
 
     private async Task<string> RunAsync(params string[] arguments) => (await _cluster.RunAsync(arguments)).Succeeded();
 

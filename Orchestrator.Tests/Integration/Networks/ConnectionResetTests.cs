@@ -73,7 +73,7 @@ internal sealed class ConnectionResetTests
         _lab.LocalServices.Clear();
         await _lab.StartAsync(1, "db", RouterLab.Network);
 
-        var table = new Conntrack(new NetworkPrograms(TimeProvider.System), _router);
+        var table = new Conntrack(new NetworkTools(TimeProvider.System), _router);
         foreach (var family in Conntrack.Families(hasIpv6: true))
             ChallengeSegments.Send(_router, table.AwaitingServer(await table.ListAsync(family, CancellationToken.None)));
 
@@ -83,7 +83,7 @@ internal sealed class ConnectionResetTests
     [Test]
     public async Task A_virtual_address_that_moves_resets_only_its_own_clients_of_the_former_server()
     {
-        var flows = new ClientFlows(new NetworkPrograms(TimeProvider.System), _router, TimeSpan.FromHours(1), TimeProvider.System);
+        var flows = new ClientFlows(new NetworkTools(TimeProvider.System), _router, TimeSpan.FromHours(1), TimeProvider.System);
         var servers = new Dictionary<IPAddress, IPAddress>
         {
             [IPAddress.Parse(Virtual.Address)] = IPAddress.Parse("10.0.1.99"),

@@ -24,7 +24,7 @@ internal sealed class ConnectorLab : IAsyncDisposable
     private readonly List<Process> _processes = [];
     private readonly string _name = $"sn{Environment.ProcessId % 100000}x{Interlocked.Increment(ref _created)}";
 
-    internal NetworkPrograms Programs { get; } = new(TimeProvider.System);
+    internal NetworkTools Programs { get; } = new(TimeProvider.System);
 
     internal string Router => $"/run/netns/{_name}r";
 

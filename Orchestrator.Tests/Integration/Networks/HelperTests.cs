@@ -89,7 +89,7 @@ public sealed class HelperTests : IAsyncDisposable
             WriteNames($"10.0.1.{i}");
             Assert.That(await DigAsync("web"), Is.EqualTo($"10.0.1.{i} 600"));
         }
-        await File.WriteAllTextAsync(_options.NamesFile, "{ half");
+        await File.WriteAllTextAsync(_options.DnsTableFile, "{ half");
         Assert.That(await DigAsync("web"), Is.EqualTo("10.0.1.39 600"), "a damaged file leaves what was there");
 
         Serve("127.0.0.2", "192.0.2.2");
@@ -109,7 +109,7 @@ public sealed class HelperTests : IAsyncDisposable
         foreach (var name in new[] { "two", "three", "four", "five" })
         {
             await Launcher(name).EnsureAsync(default);
-            pids.Add(HelperRecord.Load(_options.RecordFile)!.Pid);
+            pids.Add(HelperPidFile.Load(_options.PidFile)!.Pid);
             var (answers, calls) = (_answers, _calls);
             await Eventually.True("answers of the new one", () =>
                 querying.Append(calling).Any(task => task.IsCompleted) || (_answers > answers + 50 && _calls > calls + 5));
@@ -125,10 +125,10 @@ public sealed class HelperTests : IAsyncDisposable
     {
         var launcher = Launcher("one");
         await launcher.EnsureAsync(default);
-        var first = HelperRecord.Load(_options.RecordFile)!;
+        var first = HelperPidFile.Load(_options.PidFile)!;
         await launcher.EnsureAsync(default);
         await Launcher("one").EnsureAsync(default);
-        Assert.That(HelperRecord.Load(_options.RecordFile), Is.EqualTo(first));
+        Assert.That(HelperPidFile.Load(_options.PidFile), Is.EqualTo(first));
 
         using (var process = System.Diagnostics.Process.GetProcessById(first.Pid))
             process.Kill();
@@ -144,19 +144,19 @@ public sealed class HelperTests : IAsyncDisposable
     {
         var launcher = Launcher("one");
         await launcher.EnsureAsync(default);
-        var helper = HelperRecord.Load(_options.RecordFile)!;
+        var helper = HelperPidFile.Load(_options.PidFile)!;
 
         await launcher.StopAsync();
         await launcher.StopAsync();
 
-        Assert.That((helper.IsRunning, File.Exists(PluginSocket), File.Exists(_options.RecordFile)), Is.EqualTo((false, false, false)));
+        Assert.That((helper.IsRunning, File.Exists(PluginSocket), File.Exists(_options.PidFile)), Is.EqualTo((false, false, false)));
     }
 
     [Test]
     public async Task The_helper_exits_when_the_daemons_directory_is_removed()
     {
         await Launcher("one").EnsureAsync(default);
-        var helper = HelperRecord.Load(_options.RecordFile)!;
+        var helper = HelperPidFile.Load(_options.PidFile)!;
         Directory.Delete(_options.Directory, recursive: true);
         await Eventually.True("its end", () => !helper.IsRunning);
         Assert.That(File.Exists(PluginSocket), Is.False);
@@ -174,7 +174,7 @@ public sealed class HelperTests : IAsyncDisposable
     public async Task The_helper_is_fully_detached_from_its_parent()
     {
         await Launcher("one").EnsureAsync(default);
-        var pid = HelperRecord.Load(_options.RecordFile)!.Pid;
+        var pid = HelperPidFile.Load(_options.PidFile)!.Pid;
         var stat = await File.ReadAllTextAsync($"/proc/{pid}/stat");
         Assert.That(stat[(stat.LastIndexOf(')') + 2)..].Split(' ')[3], Is.EqualTo($"{pid}"), "a session of its own");
         Assert.That(await File.ReadAllTextAsync($"/proc/{pid}/environ"), Does.Not.Contain("HOME="));
@@ -203,8 +203,8 @@ public sealed class HelperTests : IAsyncDisposable
             Askers = { ["10.0.1.5"] = [1] },
             Networks = { [1] = new NamedNetwork { Name = "one", Names = { ["web"] = new NamedAddresses([address], [], true) } } },
         };
-        File.WriteAllText(_options.NamesFile + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable));
-        File.Move(_options.NamesFile + ".new", _options.NamesFile, overwrite: true);
+        File.WriteAllText(_options.DnsTableFile + ".new", JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable));
+        File.Move(_options.DnsTableFile + ".new", _options.DnsTableFile, overwrite: true);
     }
 
     /// <summary>Sends queries in a loop without retries. A query without a response fails the test.</summary>

@@ -169,7 +169,7 @@ public sealed class HostSettingsTests
         using var local = Host.Space.Tcp(end.AddressFamily);
         await local.ConnectAsync(end);
         using var accepted = await program.AcceptAsync().WaitAsync(Eventually.Patience);
-        Assert.That(Host.Network.Description.TakenPorts.ToArray(), Has.Length.EqualTo(reported).And.All.StartsWith($"tcp/{end} "));
+        Assert.That(Host.Network.Description.PortConflicts.ToArray(), Has.Length.EqualTo(reported).And.All.StartsWith($"tcp/{end} "));
     }
 
     [Test]

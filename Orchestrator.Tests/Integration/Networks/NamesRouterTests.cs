@@ -91,7 +91,7 @@ public sealed class NamesRouterTests
             task.Row = task.Row with { Nameservers = [.. servers] };
 
             // As in the process runtime, the thread that is registered ends before the first query.
-            NamespaceThread.Run($"/proc/{task.Process.Id}/ns/net", () => new ClientNamespaces(lab.Hosts[0].Settings.NamesFile).Add(
+            NamespaceThread.Run($"/proc/{task.Process.Id}/ns/net", () => new ClientNamespaces(lab.Hosts[0].Settings.DnsTableFile).Add(
                 task.Row.Id.Value, IPAddress.Parse(task.Address),
                 int.Parse(Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget)!, CultureInfo.InvariantCulture)));
             await lab.TellAsync();

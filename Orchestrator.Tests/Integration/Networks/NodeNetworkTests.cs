@@ -54,7 +54,7 @@ public sealed class NodeNetworkTests
             var joined = new AssignedNetwork { Network = lab.Networks[RouterLab.Network], Address = $"10.0.1.{number}" };
             await host.Network.PrepareAsync(
                 new TaskNetworks(new TaskId($"waits{number}"), [joined], null), CancellationToken.None);
-            Assert.That(await File.ReadAllTextAsync(host.Settings.NamesFile), Does.Contain($"\"{joined.Address}\""));
+            Assert.That(await File.ReadAllTextAsync(host.Settings.DnsTableFile), Does.Contain($"\"{joined.Address}\""));
         }
     }
 
@@ -134,7 +134,7 @@ public sealed class NodeNetworkTests
         Assert.That(await RouterLab.SayAsync(inside), Does.StartWith("web.12"));
         Assert.That(await RouterLab.SayAsync(published), Does.StartWith("web.12"));
 
-        web.Row = web.Row with { Serves = false };
+        web.Row = web.Row with { IsReady = false };
         await lab.TellAsync();
         Assert.That(await RouterLab.AskAsync(client.Space, service.Address, 80), Is.EqualTo(Refused));
         Assert.That(await RouterLab.AskAsync(lab.ClientSpace, "10.97.0.3", 8080), Is.EqualTo(Refused));
@@ -188,7 +188,7 @@ public sealed class NodeNetworkTests
         await lab.StartAsync(2, "web", "ingress");
         await lab.Hosts[0].StopAsync();
 
-        former.Row = former.Row with { Serves = false };
+        former.Row = former.Row with { IsReady = false };
         await lab.TellAsync(lab.Hosts[1]);
         await AssertOtherAnswers("it is about to stop");
         await lab.EndAsync(former);
@@ -222,7 +222,7 @@ public sealed class NodeNetworkTests
         lab.AddService("web", "ingress", Web);
         var former = await lab.StartAsync(2, "web", "ingress");
         var other = await lab.StartAsync(2, "web", "ingress");
-        former.Row = former.Row with { Serves = false };
+        former.Row = former.Row with { IsReady = false };
         await lab.TellAsync(lab.Hosts[1]);
 
         // The first host still sends one of the two to the former task.
@@ -539,14 +539,14 @@ public sealed class NodeNetworkTests
         var program = Serve(host.Space, 8080);
         await lab.StartAsync(2, "web", RouterLab.Network);
 
-        Assert.That(host.Network.Description.TakenPorts, Has.One.Match($@"^tcp/8080 .+ \({Environment.ProcessId}\)$"));
+        Assert.That(host.Network.Description.PortConflicts, Has.One.Match($@"^tcp/8080 .+ \({Environment.ProcessId}\)$"));
         using (var asked = lab.ClientSpace.Tcp())
             await asked.ConnectAsync(IPAddress.Parse(host.Address), 8080);
         await AssertAnswer(lab.ClientSpace, lab.Hosts[1].Address, 8080, "web.11 sees 192.0.2.10");
 
         program.Dispose();
         await lab.TellAsync();
-        Assert.That(host.Network.Description.TakenPorts, Is.Empty);
+        Assert.That(host.Network.Description.PortConflicts, Is.Empty);
         await AssertAnswer(lab.ClientSpace, host.Address, 8080, "web.11 sees 192.0.2.10");
         Assert.That(() => Serve(host.Space, 8080), Throws.Exception, "who wants it later is told");
     }
@@ -569,7 +569,7 @@ public sealed class NodeNetworkTests
         await host.Network.RemoveAsync(CancellationToken.None);
         Assert.That(await PictureAsync(lab, host), Is.EqualTo(before));
         Assert.That(Directory.Exists(Path.Combine(host.Settings.DataDirectory, "network")), Is.False);
-        Assert.That(File.Exists(host.Settings.NamesFile), Is.False);
+        Assert.That(File.Exists(host.Settings.DnsTableFile), Is.False);
     }
 
     [Test]
@@ -692,7 +692,7 @@ public sealed class NodeNetworkTests
 
         await lab.StartAsync(2, "web", RouterLab.Network);
         Assert.That(await RouterLab.SayAsync(client), Is.EqualTo("web.11 sees 192.0.2.10"), "it keeps its task");
-        first.Row = first.Row with { Serves = false };
+        first.Row = first.Row with { IsReady = false };
         await lab.TellAsync();
         Assert.That(await RouterLab.SayAsync(client), Is.EqualTo("web.12 sees 192.0.2.10"));
     }

@@ -68,7 +68,7 @@ internal sealed class PublishedPortCallTests(bool usesIpv6)
         Assert.That(await RouterLab.SayAsync(socket), Is.EqualTo($"web.12 sees {CallerAddress}"));
 
         await _lab.StartAsync(2, "web", "front");
-        _web.Row = _web.Row with { Serves = false };
+        _web.Row = _web.Row with { IsReady = false };
         await _lab.TellAsync();
         Assert.That(await RouterLab.SayAsync(socket), Is.EqualTo($"web.13 sees {CallerAddress}"));
     }

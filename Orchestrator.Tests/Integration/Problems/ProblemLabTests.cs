@@ -218,8 +218,8 @@ public sealed partial class ProblemLabTests
         var archive = Legacy("lost:1", Layer("version", "1"));
         var pushed = (await _cluster.PushAsync(archive, "--node", "host2")).Succeeded();
         await CreateAsync("idle", "--replicas", "0", "--constraint", "node.hostname==host2", "lost:1");
-        await Eventually.Get("a pin", () => _cluster.Lab.DockerAsync(2, "ps", "-aq", "-f", $"label={LabelNames.Inert}"), ids => ids.Length > 0);
-        await _cluster.Lab.DockerAsync(2, "rmi", "-f", "lost:1", Core.Images.PushedReference.InEngine(pushed));
+        await Eventually.Get("a pin", () => _cluster.Lab.DockerAsync(2, "ps", "-aq", "-f", $"label={LabelNames.Placeholder}"), ids => ids.Length > 0);
+        await _cluster.Lab.DockerAsync(2, "rmi", "-f", "lost:1", Core.Images.PushedReference.EngineNameOf(pushed));
         return await OnHostAsync("image/idle", "swarmnet image push lost:1", () => _cluster.PushAsync(archive));
     }
 

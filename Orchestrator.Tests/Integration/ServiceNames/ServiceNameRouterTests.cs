@@ -48,7 +48,7 @@ internal sealed class ServiceNameRouterTests
         await SetAsync(sticky with { Spec = sticky.Spec with { BySource = true } });
         Assert.That(await AskTwiceAsync(Address, 81), Is.AnyOf("blue.11 blue.11", "green.12 green.12"));
 
-        green.Row = green.Row with { Serves = false };
+        green.Row = green.Row with { IsReady = false };
         await SetAsync(Name(["blue", "green"]));
         Assert.That(await AskTwiceAsync(Address, 80), Is.EqualTo("blue.11 blue.11"), "without a port map");
         await SetAsync(Name(["green"], ports));

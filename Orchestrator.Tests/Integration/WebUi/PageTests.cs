@@ -104,7 +104,7 @@ internal sealed class PageTests
             history.Append(HistoryTier.All[1], start,
             [
                 HistoryRow.Of(key, [1.5f, 1 << 26, 0, 0, 0, 3, 1, 1 << 25, 1, 0, 0]),
-                HistoryRow.Of(key, HistoryMark.Scaling(start, 1, 3).MergeWith(HistoryMark.Deployment(start, 7))),
+                HistoryRow.Of(key, ChartAnnotation.Scaling(start, 1, 3).MergeWith(ChartAnnotation.Deployment(start, 7))),
             ]);
         }
         await _daemon.StartAgainAsync();

@@ -17,13 +17,13 @@ internal sealed class NatsPublisherTests
     private static readonly ClusterId Cluster = new("cluster1");
 
     private NatsServer _server = null!;
-    private HookSender _sender = null!;
+    private WebhookSender _sender = null!;
 
     [OneTimeSetUp]
     public void Require() => NatsServer.Require();
 
     [SetUp]
-    public void Begin() => (_server, _sender) = (new NatsServer(), new HookSender(() => [], TimeProvider.System));
+    public void Begin() => (_server, _sender) = (new NatsServer(), new WebhookSender(() => [], TimeProvider.System));
 
     [TearDown]
     public async Task EndAsync()
@@ -38,7 +38,7 @@ internal sealed class NatsPublisherTests
         await _server.StartAsync();
         using var closed = new ClosedPort();
         await using var publisher = PublisherOf(new(), $"nats://{closed.Address},{_server.Url}");
-        Assert.That(await publisher.PublishAsync(Event(1), Cluster, default), Is.EqualTo(HookResult.Outage(
+        Assert.That(await publisher.PublishAsync(Event(1), Cluster, default), Is.EqualTo(WebhookResult.Outage(
             "no JetStream stream matches the subject swarmnet.task.failed, or the stream is unavailable: create a stream with the subject swarmnet.>")));
         await _server.CreateStreamAsync();
         ulong[] indexes = [1, 2, 1, 2];
@@ -60,7 +60,7 @@ internal sealed class NatsPublisherTests
         await _server.StartAsync("max_payload: 4096");
         await _server.CreateStreamAsync(""","max_msg_size":2000,"max_msgs":1,"discard":"new" """);
         await using var publisher = PublisherOf(new());
-        var answers = new List<HookResult>();
+        var answers = new List<WebhookResult>();
         int[] sizes = [5000, 2500, 1, 1];
         foreach (var size in sizes)
             answers.Add(await publisher.PublishAsync(Event((ulong)answers.Count + 1, size), Cluster, default));
@@ -181,11 +181,11 @@ internal sealed class NatsPublisherTests
     private NatsPublisher PublisherOf(NatsSettings settings, string? url = null) =>
         new(HookOf(settings, url ?? _server.Url), _sender, TimeProvider.System);
 
-    private static Hook HookOf(NatsSettings settings, string url)
+    private static EventWebhook HookOf(NatsSettings settings, string url)
     {
-        var hook = new Hook
+        var hook = new EventWebhook
         {
-            Id = HookId.From("hook1"), Name = "queue", Url = url, Events = ["*"], AllowsLocal = true, Target = HookTarget.Nats, Nats = settings,
+            Id = HookId.From("hook1"), Name = "queue", Url = url, Events = ["*"], AllowsLocal = true, Target = WebhookTarget.Nats, Nats = settings,
         };
         EventWebhookValidator.Check(hook);
         return hook;

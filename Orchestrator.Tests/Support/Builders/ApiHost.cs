@@ -136,7 +136,7 @@ internal sealed class ApiHost : IAsyncDisposable
     public async Task ApplyAsync(params Change[] changes)
     {
         var applied = await Proposer.ProposeAsync(Transaction.Of(changes), CancellationToken.None);
-        Assert.That(applied.Refusal, Is.Null);
+        Assert.That(applied.Rejection, Is.Null);
     }
 
     /// <summary>Adds a task to a slot, as the orchestrator would.</summary>
@@ -209,7 +209,7 @@ internal sealed class StoreProposer(StateStore store) : IProposer
     public ProposalException? Failure { get; set; }
 
     /// <summary>If set, every command gets this refusal and has no effect.</summary>
-    public Refusal? Refusal { get; set; }
+    public Rejection? Refusal { get; set; }
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {

@@ -51,7 +51,7 @@ internal sealed class ControlPlane(int seed = 1)
     public void Apply(params ReadOnlySpan<Change> changes)
     {
         var applied = Propose(Transaction.Of(changes));
-        Assert.That(applied.Refusal, Is.Null);
+        Assert.That(applied.Rejection, Is.Null);
     }
 
     public Node AddNode(string name, Func<Node, Node>? change = null)
@@ -169,7 +169,7 @@ internal sealed class ControlPlane(int seed = 1)
             {
                 var decision = Decide(context with { State = State }, new ServiceId(key));
                 decided |= Made(decision.Changes.IsEmpty ? null : new Transaction { Changes = decision.Changes });
-                if (decision.WakeAt is { } at && (wakeAt is null || at < wakeAt))
+                if (decision.RequeueAt is { } at && (wakeAt is null || at < wakeAt))
                     wakeAt = at;
             }
             foreach (var part in State.Nodes.Keys.ToArray().SelectMany(
@@ -193,7 +193,7 @@ internal sealed class ControlPlane(int seed = 1)
         if (ReferenceEquals(decision, Decision.Nothing) && context.State.Service(id) is { } service)
         {
             var reconciled = ServiceReconciler.Reconcile(context, service);
-            Assert.That((reconciled.Changes, reconciled.WakeAt), Is.EqualTo((decision.Changes, decision.WakeAt)), $"{service}");
+            Assert.That((reconciled.Changes, reconciled.RequeueAt), Is.EqualTo((decision.Changes, decision.RequeueAt)), $"{service}");
         }
         return decision;
     }
@@ -257,7 +257,7 @@ internal sealed class ControlPlane(int seed = 1)
     {
         if (part is null)
             return false;
-        Assert.That(Propose(part).Refusal, Is.Null, "a decision made on the newest state holds");
+        Assert.That(Propose(part).Rejection, Is.Null, "a decision made on the newest state holds");
         return true;
     }
 }

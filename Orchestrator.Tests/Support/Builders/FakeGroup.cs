@@ -22,12 +22,12 @@ internal sealed class FakeGroup : IManagerGroup
 
     public static GroupStatus Of(string? leader, params GroupMember[] members)
     {
-        var voters = members.Where(member => member.Votes).ToArray();
+        var voters = members.Where(member => member.IsVoter).ToArray();
         return new GroupStatus
         {
             Leader = leader is null ? null : new NodeId(leader),
             Members = [.. members],
-            Margin = voters.Count(member => member.IsReachable) - ((voters.Length / 2) + 1),
+            FaultTolerance = voters.Count(member => member.IsReachable) - ((voters.Length / 2) + 1),
         };
     }
 }

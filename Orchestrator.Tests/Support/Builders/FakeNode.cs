@@ -72,9 +72,9 @@ internal sealed class FakeNode : ILocalNode
 
     public Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) => Task.FromResult(Traffic);
 
-    public HostFacts? Facts { get; set; }
+    public HostDiagnostics? Facts { get; set; }
 
-    public Task<HostFacts> CollectFactsAsync(CancellationToken ct) => Task.FromResult(Facts!);
+    public Task<HostDiagnostics> CollectDiagnosticsAsync(CancellationToken ct) => Task.FromResult(Facts!);
 
     public RestoreCommand? Restore { get; private set; }
 

@@ -6,5 +6,5 @@ namespace Orchestrator.Tests.Support.Builders;
 internal sealed class UnreachableNodes : INodeStreams
 {
     public Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct) =>
-        Task.FromException<NodeStream>(new NodeStreamException(InviteOutcome.NoSession));
+        Task.FromException<NodeStream>(new NodeStreamException(DialBackOutcome.NoSession));
 }

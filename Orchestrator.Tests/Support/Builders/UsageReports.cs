@@ -25,7 +25,7 @@ internal static class UsageReports
         {
             At = now,
             Nodes = nodes,
-            Typical = nodes.Values.SelectMany(node => node.Report.Tasks).GroupBy(task => task.ServiceId).ToDictionary(
+            Averages = nodes.Values.SelectMany(node => node.Report.Tasks).GroupBy(task => task.ServiceId).ToDictionary(
                 service => service.Key, service => Times(service.Select(task => task.Rates).Aggregate(Sum), 1.0 / service.Count())),
         };
     }

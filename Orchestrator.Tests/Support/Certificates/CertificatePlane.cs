@@ -71,7 +71,7 @@ internal static class CertificatePlane
     {
         for (var round = 0; round < 4; round++)
         {
-            var plan = new CertificatePlan(plane.State, CertificateDemand.Of(plane.State), plane.Now);
+            var plan = new CertificatePlan(plane.State, DesiredCertificate.Of(plane.State), plane.Now);
             if (plan.Changes.Count == 0)
                 return plan;
             plane.Apply([.. plan.Changes]);

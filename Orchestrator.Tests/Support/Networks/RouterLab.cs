@@ -21,7 +21,7 @@ internal sealed class RouterLab : IAsyncDisposable
 
     private static int _labCount;
 
-    private readonly NetworkPrograms _programs = new(TimeProvider.System);
+    private readonly NetworkTools _programs = new(TimeProvider.System);
     private readonly string _name = $"rl{Environment.ProcessId % 100000}x{Interlocked.Increment(ref _labCount)}";
     private readonly List<LabTask> _tasks = [];
 
@@ -97,7 +97,7 @@ internal sealed class RouterLab : IAsyncDisposable
                 () => host.Network.Description.Error);
     }
 
-    internal NetworkSet SetFor(LabHost host) => new()
+    internal NetworkUpdate SetFor(LabHost host) => new()
     {
         Complete = true,
         ResultsIn = ++host.Told,
@@ -153,7 +153,7 @@ internal sealed class RouterLab : IAsyncDisposable
         var id = new TaskId($"{number:00}task{Guid.NewGuid():N}"[..25]);
         var task = new LabTask(new RoutedTask
         {
-            Id = id, Service = new ServiceId(service), Name = $"{service}.{number}", Node = host, Serves = true,
+            Id = id, Service = new ServiceId(service), Name = $"{service}.{number}", Node = host, IsReady = true,
             Addresses =
             [
                 .. networks.Select(network => new NetworkAddress

@@ -27,7 +27,7 @@ internal sealed class RecordingMachine : IStateMachine
         BeforeApply(text);
         _commands = _commands.Add(index, text);
         return text.StartsWith("refused", StringComparison.Ordinal)
-            ? new Applied(index, new Refusal(RefusalKind.Missing, text))
+            ? new Applied(index, new Rejection(RefusalKind.Missing, text))
             : new Applied(index, null);
     }
 

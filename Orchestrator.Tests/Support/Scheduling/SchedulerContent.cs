@@ -45,19 +45,19 @@ internal sealed class SchedulerContent
         var context = new ReconcileContext(_store.Current, Now, new IdSource(_random.NextBytes));
         foreach (var part in _scheduler.Decide(context, "pending").Parts)
         {
-            Assert.That(_store.Apply(++_index, part).Refusal, Is.Null);
+            Assert.That(_store.Apply(++_index, part).Rejection, Is.Null);
             _placed += part.Changes.Count(change => change.Value is ServiceTask { NodeId: not null });
         }
         var time = Stopwatch.GetElapsedTime(start);
         Assert.That(_placed, Is.Zero, "all fit");
-        Assert.That(_store.Current.HasUnplacedTasks, Is.False);
+        Assert.That(_store.Current.HasUnscheduledTasks, Is.False);
         return time;
     }
 
     private void Create(IEnumerable<IStoreObject> objects)
     {
         foreach (var part in objects.Chunk(Part))
-            Assert.That(_store.Apply(++_index, new Transaction { Changes = [.. part.Select(Change.Create)] }).Refusal, Is.Null);
+            Assert.That(_store.Apply(++_index, new Transaction { Changes = [.. part.Select(Change.Create)] }).Rejection, Is.Null);
     }
 
     private Node NewNode(int number) => new()

@@ -62,8 +62,8 @@ internal sealed class SkewedWorkload
                 aggregator.Add(new(nodes[at], UsageReports.Of(State, nodes[at], task => Sample(task, period), Idle), _now, elapsed));
             while (_demand.Count < (long)tasks * second / seconds)
                 Arrive(scale: 20.0 * count / tasks);
-            _starting.Enqueue([.. State.UnplacedTasks.Select(task => task.Id)]);
-            if (State.HasUnplacedTasks)
+            _starting.Enqueue([.. State.UnscheduledTasks.Select(task => task.Id)]);
+            if (State.HasUnscheduledTasks)
                 time += Place(aggregator.Snapshot(State, _now, elapsed));
             if (_starting.Count > StartDelay)
                 Apply(_starting.Dequeue().Select(id => State.Task(id)!).Select(task => Change.Update(
@@ -85,7 +85,7 @@ internal sealed class SkewedWorkload
         foreach (var part in _scheduler.Decide(new(State, _now, _ids) { Usage = usage }, "pending").Parts)
             _store.Apply(++_index, part);
         var time = Environment.CpuUsage.TotalTime - start;
-        Assert.That(State.HasUnplacedTasks, Is.False);
+        Assert.That(State.HasUnscheduledTasks, Is.False);
         return time;
     }
 
@@ -139,5 +139,5 @@ internal sealed class SkewedWorkload
     };
 
     private void Apply(IEnumerable<Change> changes) =>
-        Assert.That(_store.Apply(++_index, new Transaction { Changes = [.. changes] }).Refusal, Is.Null);
+        Assert.That(_store.Apply(++_index, new Transaction { Changes = [.. changes] }).Rejection, Is.Null);
 }

@@ -53,7 +53,7 @@ internal sealed class DirectProposer(StateStore store) : IProposer
         lock (gate)
         {
             var applied = store.Apply(++index, RecordSerializer.Serialize(transaction));
-            Assert.That(applied.Refusal, Is.Null);
+            Assert.That(applied.Rejection, Is.Null);
         }
     }
 

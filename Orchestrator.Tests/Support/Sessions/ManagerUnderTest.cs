@@ -61,8 +61,8 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
     public ulong Term { get; private set; }
 
     /// <summary>Supplies notices about leaders of later terms.</summary>
-    public Func<ulong, CancellationToken, Task<LeaderNotice?>> NextLeader { get; set; } =
-        static (_, _) => Task.FromResult<LeaderNotice?>(null);
+    public Func<ulong, CancellationToken, Task<LeaderInfo?>> NextLeader { get; set; } =
+        static (_, _) => Task.FromResult<LeaderInfo?>(null);
 
     /// <summary>The dispatcher that the endpoints use; null if this manager is not the leader.</summary>
     public Dispatcher? Leading { get; set; }

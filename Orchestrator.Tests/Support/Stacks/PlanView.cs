@@ -29,7 +29,7 @@ internal static class PlanView
 
     private static JsonNode Seen(PlannedService service)
     {
-        var spec = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceSpecMapper.Read(service.Spec)));
+        var spec = ServiceSpecMapper.ToDto(SpecDefaults.Insert(ServiceSpecMapper.FromDto(service.Spec)));
         var seen = JsonSerializer.SerializeToNode(spec, WireJson.Default.ServiceSpecDto)!;
         var container = seen["TaskTemplate"]!["ContainerSpec"]!;
         // The recorded engine does not know it.

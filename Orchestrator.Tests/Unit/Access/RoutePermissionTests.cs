@@ -91,7 +91,7 @@ public sealed class RoutePermissionTests
         await using var app = WebUiServer.Create(_context, _host.Context, Listen);
         var tokens = await TokensAsync("Authorization", "Bearer ");
         var session = new DefaultHttpContext();
-        FileCookie.Set(session, _host.State.WebUiTokens.Values.Single(token => !token.IsReadOnly), "/");
+        StaticFileCookie.Set(session, _host.State.WebUiTokens.Values.Single(token => !token.IsReadOnly), "/");
         var cookie = session.Response.Headers.SetCookie.ToString().Split(';')[0];
         await CheckAsync("web-ui", app, [new("anonymous"), new("cookie", cookie, "Cookie"), .. tokens]);
     }
@@ -108,11 +108,11 @@ public sealed class RoutePermissionTests
     public async Task Webhook_routes_match_their_table()
     {
         await using var app = Create(new WebhookAuthenticator(_host.Context));
-        ApiApplication.MapHooks(app, _host.Context, NullLogger.Instance);
+        ApiApplication.MapWebhooks(app, _host.Context, NullLogger.Instance);
         await _host.CreateServiceAsync("web");
         var valid = await DeployWebhookWrites.CreateAsync(_host.Context.Manager!, "web", default);
         var revoked = await DeployWebhookWrites.CreateAsync(_host.Context.Manager!, "web", default);
-        await DeployWebhookWrites.RemoveAsync(_host.Context.Manager!, revoked.Hook.Id.Value, default);
+        await DeployWebhookWrites.RemoveAsync(_host.Context.Manager!, revoked.Webhook.Id.Value, default);
         await CheckAsync("webhooks", app,
             [new("anonymous"), new("webhook", valid.Secret), new("revoked", revoked.Secret), new("ui-token", await TokenAsync("{}"))]);
     }

@@ -57,7 +57,7 @@ public sealed class UserTests
     {
         var token = (await _host.CreateUserAsync("dev", "viewer")).Token;
         var key = (string)Expect(201, await _host.PostAsync($"{Users}/dev/credentials", "{}")).Json["Key"]!;
-        var stored = System.Text.Encoding.Latin1.GetString(RecordSerializer.Serialize(StateImage.Of(_host.State)));
+        var stored = System.Text.Encoding.Latin1.GetString(RecordSerializer.Serialize(SerializedState.Of(_host.State)));
         Assert.That(stored, Does.Contain(CredentialDigest.Of(token)).And.Not.Contain(token).And.Not.Contain(key.Split('\n')[2]));
     }
 

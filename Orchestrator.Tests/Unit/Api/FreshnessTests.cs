@@ -91,10 +91,10 @@ public sealed class FreshnessTests
     public async Task Without_a_leader_the_doctor_endpoint_responds()
     {
         host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");
-        host.Node.Facts = new HostFacts
+        host.Node.Facts = new HostDiagnostics
         {
-            Disk = new DiskFacts { Directory = "/data", Error = "gone" }, Engine = new EngineFacts(),
-            Group = new GroupFacts { Voters = 3, Reachable = 1 },
+            Disk = new DiskDiagnostics { Directory = "/data", Error = "gone" }, Engine = new EngineDiagnostics(),
+            Group = new GroupDiagnostics { Voters = 3, Reachable = 1 },
         };
         var answer = await host.GetAsync("/swarmnet/v1/doctor");
         Assert.That(answer.Status, Is.EqualTo(200), answer.Body);
@@ -154,7 +154,7 @@ public sealed class FreshnessTests
     [Test]
     public async Task A_change_rejected_after_a_leader_change_reports_that_cause()
     {
-        host.Proposer.Refusal = new Refusal(RefusalKind.Stale, "leadership");
+        host.Proposer.Refusal = new Rejection(RefusalKind.Stale, "leadership");
         var answer = await host.PostAsync("/services/create", """{"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""");
         Assert.That(answer.Status, Is.EqualTo(503));
         Assert.That(answer.Message, Does.StartWith("the change was not applied because the leader changed"));

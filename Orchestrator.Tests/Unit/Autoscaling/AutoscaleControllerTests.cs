@@ -238,7 +238,7 @@ public sealed class AutoscaleControllerTests
             };
             var usage = new UsageSnapshot { Period = TimeSpan.FromSeconds(2), Nodes = new Dictionary<NodeId, NodeSample> { [new("a")] = new(_plane.Now, report) } };
             foreach (var part in _controller.Decide(new(_plane.State, _plane.Now, _plane.Ids) { Usage = usage }, _web.Value).Parts)
-                Assert.That(_plane.Propose(part).Refusal, Is.Null);
+                Assert.That(_plane.Propose(part).Rejection, Is.Null);
             _plane.Converge();
         }
     }

@@ -39,7 +39,7 @@ internal sealed class ScaleToZeroTests
     {
         (_plane, _controller) = (NetworkedPlane.Create(), new AutoscaleController());
         _plane.Propose(new Transaction { Format = Formats.Usage });
-        AddNode("one", 1, OptionRules.SupportedAbilities);
+        AddNode("one", 1, OptionRules.SupportedCapabilities);
         _id = _plane.AddService("shop", 1, spec => spec with
         {
             Labels = spec.Labels.Add("swarmnet.domain", "shop.test").Add("swarmnet.domain.tls", "off")
@@ -164,7 +164,7 @@ internal sealed class ScaleToZeroTests
     public void An_older_node_refuses_new_services_and_wakes_existing_ones()
     {
         Sleep();
-        AddNode("old", 2, AgentAbilities.Gateway);
+        AddNode("old", 2, AgentCapabilities.Gateway);
         Assert.That(
             () => ActivationSupport.Require(State, Service.Spec, stored: null),
             Throws.TypeOf<ApiException>().With.Message.Contains("node old runs an older version"));
@@ -179,7 +179,7 @@ internal sealed class ScaleToZeroTests
     public void A_service_at_zero_is_healthy_and_satisfies_its_dependents()
     {
         Sleep();
-        Assert.That(RouteMapper.Write(State, Service, new(State), null, _plane.Now).Single(),
+        Assert.That(RouteMapper.ToDto(State, Service, new(State), null, _plane.Now).Single(),
             Has.Property("Status").EqualTo(RouteDto.Idle).And.Property("Message").Null);
         var dependent = _plane.AddService("front", 1, spec => spec with { Labels = spec.Labels.Add("swarmnet.depends-on", "shop:healthy") });
         Assert.That(StartGate.ReasonToWait(State, State.Service(dependent)!), Is.Null);
@@ -273,10 +273,10 @@ internal sealed class ScaleToZeroTests
     private static UsageSnapshot With(UsageSnapshot usage, RequestSample sample) =>
         usage with { Requests = new Dictionary<ServiceId, RequestSample> { [sample.ServiceId] = sample } };
 
-    private void AddNode(string name, int number, AgentAbilities abilities)
+    private void AddNode(string name, int number, AgentCapabilities abilities)
     {
         _plane.AddNetworkedNode(name, number);
-        _plane.ChangeNode(name, node => node with { Description = node.Description with { Abilities = abilities } });
+        _plane.ChangeNode(name, node => node with { Description = node.Description with { Capabilities = abilities } });
     }
 
     private void Wake()
@@ -318,7 +318,7 @@ internal sealed class ScaleToZeroTests
         var usage = new UsageSnapshot { At = _plane.Now, Period = TimeSpan.FromSeconds(2), HasAllRequests = true };
         var context = new ReconcileContext(State, _plane.Now, _plane.Ids) { Usage = change?.Invoke(usage) ?? usage };
         foreach (var part in _controller.Decide(context, _id.Value).Parts)
-            Assert.That(_plane.Propose(part).Refusal, Is.Null);
+            Assert.That(_plane.Propose(part).Rejection, Is.Null);
         _plane.Settle();
     }
 }

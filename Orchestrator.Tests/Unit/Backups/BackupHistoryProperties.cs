@@ -129,7 +129,7 @@ internal sealed class BackupHistoryProperties
                 return cluster;
             var plane = cluster.Cluster.Plane;
             Synchronize(cluster, original);
-            plane.Apply(Change.Update(cluster.State.Cluster! with { Forks = original.State.Cluster!.Forks }));
+            plane.Apply(Change.Update(cluster.State.Cluster! with { Restores = original.State.Cluster!.Restores }));
             plane.Apply([.. BackupScheduler.AfterClusterRestore(cluster.State, plane.Now, $"fork{random.Next()}")]);
             return cluster;
         }

@@ -40,7 +40,7 @@ internal sealed class BackupPlannerTests
         foreach (var name in State.Nodes.Keys)
             _cluster.Plane.ChangeNode(name, node => node with
             {
-                Description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.VolumeTransfers },
+                Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers },
             });
         _db = _cluster.CreateOnA("db", VolumeCluster.Named("data"));
     }
@@ -105,7 +105,7 @@ internal sealed class BackupPlannerTests
         var task = _cluster.Plane.Running(_db).Single().Id;
         Finish(Queue("data", restoreOn: "b"), BackupPhase.Restoring);
         Assert.That(_cluster.Plane.Running(_db).Single().Id, Is.EqualTo(task));
-        Assert.That(State.VolumesOn(new("b")).Select(copy => copy.Removal), Has.None.Empty);
+        Assert.That(State.VolumesOn(new("b")).Select(copy => copy.RemovalId), Has.None.Empty);
     }
 
     [Test]
@@ -170,9 +170,9 @@ internal sealed class BackupPlannerTests
     [Test]
     public void A_switch_to_a_filled_copy_keeps_the_lineage()
     {
-        var (draft, old) = (new VolumeDraft(State, Now), State.Volumes.Values.Single());
+        var (draft, old) = (new VolumeChangeSet(State, Now), State.Volumes.Values.Single());
         var target = VolumeCutover.Begin(draft, "data", State.Node(new("b"))!, new() { Table = Table.VolumeMoves, Operation = "move", Reason = "" });
-        Assert.That(VolumeCutover.Complete(draft, target, [old]).DataId, Is.EqualTo(old.Id));
+        Assert.That(VolumeCutover.Complete(draft, target, [old]).LineageId, Is.EqualTo(old.Id));
     }
 
     [Test]
@@ -266,7 +266,7 @@ internal sealed class BackupPlannerTests
     }
 
     private string[] Actions() =>
-        [.. State.Events.ToImage().Events.Where(one => one is { Type: "backup", Action: not "start" }).Select(one => one.Action)];
+        [.. State.Events.ToSerialized().Events.Where(one => one is { Type: "backup", Action: not "start" }).Select(one => one.Action)];
 
     private BackupRun Find(string id) => State.All(StoredKinds.BackupRuns)[id];
 
@@ -289,7 +289,7 @@ internal sealed class BackupPlannerTests
     }
 
     private void Apply(ImmutableArray<Change> changes) =>
-        Assert.That(_cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Refusal, Is.Null);
+        Assert.That(_cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Rejection, Is.Null);
 
     private void Advance(bool hasWorker = false)
     {

@@ -18,7 +18,7 @@ internal sealed class BackupRig
     /// <summary>Service db runs on node a, and mounts the volumes.</summary>
     public BackupRig(params string[] volumes)
     {
-        SetAbilities(AgentAbilities.DataSafety);
+        SetAbilities(AgentCapabilities.DataSafety);
         Db = Cluster.CreateOnA("db", VolumeCluster.Named(volumes[0]),
             spec => VolumeCluster.Mounting(spec, [.. volumes.Select(VolumeCluster.Named)]));
     }
@@ -51,12 +51,12 @@ internal sealed class BackupRig
 
     public string Saved(string volume) => string.Join(' ', Snapshots.Where(one => one.Host == $"default/{volume}").Select(one => one.Data));
 
-    public void SetAbilities(AgentAbilities more)
+    public void SetAbilities(AgentCapabilities more)
     {
         foreach (var name in State.Nodes.Keys)
             Cluster.Plane.ChangeNode(name, node => node with
             {
-                Description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.VolumeTransfers | more },
+                Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers | more },
             });
     }
 
@@ -64,7 +64,7 @@ internal sealed class BackupRig
     public BackupRig Upgrade()
     {
         Cluster.Plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
-        SetAbilities(AgentAbilities.DataSafety | AgentAbilities.SafeRestores);
+        SetAbilities(AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores);
         return this;
     }
 
@@ -73,7 +73,7 @@ internal sealed class BackupRig
 
     /// <summary>The content of a volume's copies, the current one first.</summary>
     public string CopiesOf(string volume) => string.Join(' ', State.Volumes.Values
-        .Where(copy => copy.Name == volume && copy.Removal.Length == 0).OrderBy(copy => copy.IsStale)
+        .Where(copy => copy.Name == volume && copy.RemovalId.Length == 0).OrderBy(copy => copy.IsStale)
         .Select(copy => _data.GetValueOrDefault(copy.Id, "empty")));
 
     public void Write(string data) => Array.ForEach(Active, copy => _data[copy.Id] = data);
@@ -134,7 +134,7 @@ internal sealed class BackupRig
         for (var steps = 0; Next() is { IsEmpty: false } changes; steps++)
         {
             Assert.That(steps, Is.LessThan(100));
-            Assert.That(Cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Refusal, Is.Null);
+            Assert.That(Cluster.Plane.Propose(new Transaction { Changes = changes, At = Now }).Rejection, Is.Null);
             Observe();
             SuspendAndResume();
             Cluster.Run(rounds: 5);

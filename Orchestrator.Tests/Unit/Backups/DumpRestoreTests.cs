@@ -46,7 +46,7 @@ internal sealed class DumpRestoreTests
         if (!drains)
             Assert.That(UpdateGate.StatusOf(_rig.State, _rig.State.Service(_rig.Db)!)!.Message, Does.StartWith("update waits for a task"));
         var context = new ReconcileContext(_rig.State, _rig.Cluster.Plane.Now, _rig.Cluster.Plane.Ids);
-        Assert.That(ServiceReconciler.Decide(context, _rig.Db).WakeAt, Is.EqualTo(context.Now.AddSeconds(1)));
+        Assert.That(ServiceReconciler.Decide(context, _rig.Db).RequeueAt, Is.EqualTo(context.Now.AddSeconds(1)));
 
         _rig.Observe = () => Assert.That(IsRunning);
         _rig.Fails = request => fails && request.Operation == ResticOperation.RestoreStream;
@@ -65,7 +65,7 @@ internal sealed class DumpRestoreTests
         _rig.Cluster.Scale(_rig.Db, 0);
         Assert.That(IsRunning);
         var context = new ReconcileContext(_rig.State, _rig.Cluster.Plane.Now, _rig.Cluster.Plane.Ids);
-        Assert.That(ServiceReconciler.Decide(context, _rig.Db).WakeAt, Is.EqualTo(context.Now.AddSeconds(1)));
+        Assert.That(ServiceReconciler.Decide(context, _rig.Db).RequeueAt, Is.EqualTo(context.Now.AddSeconds(1)));
 
         Assert.That(_rig.Finish(_run).Phase, Is.EqualTo(BackupPhase.Succeeded));
         Assert.That(IsRunning, Is.False);
@@ -163,7 +163,7 @@ internal sealed class DumpRestoreTests
     [Test]
     public void Only_the_stops_that_cannot_wait_interrupt_it() => Assert.That(
         Enum.GetValues<StopCause>().Where(cause =>
-            StopPermit.Request(new AvailabilityGate(_rig.State, default), [_rig.State.Task(_task)!], cause, out _) is not null),
+            StopPermit.Request(new DisruptionCheck(_rig.State, default), [_rig.State.Task(_task)!], cause, out _) is not null),
         Is.EquivalentTo(
         [
             StopCause.Unknown, StopCause.Exited, StopCause.HostEvent, StopCause.NodeLost, StopCause.ForcedDrain, StopCause.RunEnded,

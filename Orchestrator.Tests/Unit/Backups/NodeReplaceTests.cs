@@ -19,7 +19,7 @@ internal sealed class NodeReplaceTests
     private VolumeCluster Cluster => _rig.Cluster;
 
     private bool IsServing =>
-        Cluster.Plane.Running(_rig.Db).Any(task => ServiceRoutes.Serves(task) && task.NodeId != new NodeId("a"));
+        Cluster.Plane.Running(_rig.Db).Any(task => ServiceRoutes.IsReady(task) && task.NodeId != new NodeId("a"));
 
     [TearDown]
     public async Task StopAsync() => await _shop.DisposeAsync();
@@ -178,7 +178,7 @@ internal sealed class NodeReplaceTests
         await BeginLoadAsync();
         var reader = Cluster.Create("reader", VolumeCluster.Named("data") with { ReadOnly = true });
         Assert.That(Cluster.ReasonOf(reader), Does.Contain("being restored"));
-        Assert.That(CurrentCopies.On(_rig.State, new("c"), "data").Refusal, Does.Contain("being restored"));
+        Assert.That(CurrentCopies.On(_rig.State, new("c"), "data").Rejection, Does.Contain("being restored"));
     }
 
     [Test]

@@ -47,7 +47,7 @@ internal sealed class RestoreCommandTests
             _shop.Cluster.Plane.ChangeNode("b", node => node with
             {
                 Description =
-                    node.Description with { Abilities = node.Description.Abilities & ~AgentAbilities.DataSafety },
+                    node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.DataSafety },
             });
         Assert.That(await _shop.SucceedAsync($"volume {command}"),
             isOld ? Does.Match("node b .*docker run -v data") : Does.Not.Contain("docker run"));

@@ -72,7 +72,7 @@ internal sealed class SafeRestoreTests
         _rig.Cluster.Plane.ChangeNode("a", node => node with { Number = 1, Description = node.Description with { Networking = new() } });
         var (specs, before) = (new List<ServiceSpec>(), _rig.State.Services.Keys.ToArray());
         _rig.Observe = () => specs.AddRange(_rig.State.Services.Values.Where(one => !before.Contains(one.Id.Value)).Select(one => one.Spec));
-        var run = LoadEmptyCopy(one => one with { Volume = "spare", UsesScratchService = true });
+        var run = LoadEmptyCopy(one => one with { Volume = "spare", UsesTemporaryService = true });
 
         Assert.That((run.Error, _rig.Data), Is.EqualTo(("", "today's rows yesterday")), run.Waiting);
         Assert.That(specs[0].Template.Networks.Single().Network, Is.EqualTo(NodeNetworks.None));
@@ -91,7 +91,7 @@ internal sealed class SafeRestoreTests
             Template = spec.Template.MapContainers(one => one with { Mounts = one.Mounts.Add(bind) }),
         });
         var run = _rig.Runs.Single() with { Source = "data", Volume = "spare" };
-        var scratch = ScratchServices.Create(_rig.State, run, default).Select(one => one.Value).OfType<Service>().Single();
+        var scratch = TemporaryServices.Create(_rig.State, run, default).Select(one => one.Value).OfType<Service>().Single();
         Assert.That(scratch.Spec.Template.AllMounts().Last(),
             Is.EqualTo(isKept ? bind with { ReadOnly = true } : new Mount { Type = MountType.Volume, Target = target }));
     }
@@ -103,7 +103,7 @@ internal sealed class SafeRestoreTests
         _rig.Cluster.AddToEngine("b", "data", "moved");
         _rig.Cluster.Plane.Apply(Change.Create(current with
         {
-            Meta = new(), Id = "moved", Origin = current.DataId, NodeId = new("b"), Hostname = "b", IsStale = true, Slots = [],
+            Meta = new(), Id = "moved", StoredDataId = current.LineageId, NodeId = new("b"), Hostname = "b", IsStale = true, Slots = [],
             StoredGeneration = saved.AddHours(isNewer ? 1 : -1).ToUnixTimeMilliseconds(),
         }));
         _rig.Cluster.Set(NodeState.Down, "a");
@@ -120,7 +120,7 @@ internal sealed class SafeRestoreTests
         plane.Apply([.. BackupScheduler.AfterClusterRestore(_rig.State, plane.Now, "rehearsal")]);
         _rig.BackUp("data");
         _rig.ForgetRuns();
-        plane.Apply(Change.Update(_rig.State.Cluster! with { Forks = [] }));
+        plane.Apply(Change.Update(_rig.State.Cluster! with { Restores = [] }));
         _rig.Retag(tag => tag == $"cluster={_rig.State.Cluster!.Id}" ? "cluster=lost" : tag);
         Assert.That(Load().Error, Does.Contain("rehearsal").And.Contain(_rig.Snapshots[0].Snapshot.Id[..8]));
     }

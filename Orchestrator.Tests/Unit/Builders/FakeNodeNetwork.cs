@@ -40,7 +40,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     /// <summary>Runs before a task's networks are prepared; may throw or wait.</summary>
     public Func<TaskNetworks, CancellationToken, Task> BeforePrepare { get; set; } = static (_, _) => Task.CompletedTask;
 
-    public ConcurrentQueue<NetworkSet> Taken { get; } = new();
+    public ConcurrentQueue<NetworkUpdate> Taken { get; } = new();
 
     public ConcurrentQueue<TaskId> Prepared { get; } = new();
 
@@ -53,15 +53,15 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     {
     }
 
-    public void Receive(NetworkSet set)
+    public void Receive(NetworkUpdate update)
     {
         lock (_lock)
         {
-            _received = set.ResultsIn;
-            if (set.Complete)
+            _received = update.ResultsIn;
+            if (update.Complete)
                 _applied = 0;
         }
-        Taken.Enqueue(set);
+        Taken.Enqueue(update);
         if (IsQuick)
             Enforce();
     }

@@ -10,7 +10,7 @@ internal static class NetworkedPlane
     public static ControlPlane Create()
     {
         var plane = new ControlPlane();
-        Assert.That(plane.Propose(new Transaction { Format = Formats.Networks }).Refusal, Is.Null);
+        Assert.That(plane.Propose(new Transaction { Format = Formats.Networks }).Rejection, Is.Null);
         plane.AddCluster();
         return plane;
     }

@@ -294,7 +294,7 @@ public sealed class CertificateLoopTests : IAsyncDisposable
         }
         Assert.That(string.Join(' ', events), Is.EqualTo("certificate.issue certificate.fail certificate.renew"));
         Assert.That(shown.ToString(), Does.Contain("Test Intermediate").And.Not.Contain("PRIVATE").And.Not.Contain(eab));
-        var image = Encoding.Latin1.GetString(RecordSerializer.Serialize(StateImage.Of(_rig.Host.State)));
+        var image = Encoding.Latin1.GetString(RecordSerializer.Serialize(SerializedState.Of(_rig.Host.State)));
         Assert.That(image.AsSpan().Count("BEGIN PRIVATE KEY"), Is.EqualTo(4), "two hosts, the account and the internal CA");
     }
 

@@ -110,7 +110,7 @@ public sealed class CertificatePlanTests
         _plane.Issue(order);
         var ordered = _plane.Served(service);
         _plane.Deploy(Spec(Host, "internal"));
-        _plane.Issue(_plane.Plan().Signatures.Single());
+        _plane.Issue(_plane.Plan().ToSign.Single());
         _plane.Deploy(Spec(Host));
         Assert.That((_plane.Plan().Orders.Count(), _plane.Served(service)), Is.EqualTo((0, ordered)));
     }
@@ -164,7 +164,7 @@ public sealed class CertificatePlanTests
         foreach (var suffix in "ab")
         {
             _plane.Deploy(Spec(string.Join(',', Enumerable.Range(0, 500).Select(n => $"{suffix}{n}.test"))));
-            foreach (var row in _plane.Plan().Signatures)
+            foreach (var row in _plane.Plan().ToSign)
                 _plane.Issue(row);
         }
         _plane.Undeploy(_plane.State.ServiceNamed("web")!);
@@ -202,7 +202,7 @@ public sealed class CertificatePlanTests
                 Assert.That(DomainName.IsWildcard(row.Host) || (isDefault && row.Host != Host), Is.False, row.Host);
             foreach (var service in _plane.State.In("").Services.Values)
                 Assert.That(_plane.Served(service) ?? "", Does.Not.Contain("BEGIN"), "only blue has a real certificate");
-            foreach (var row in plan.Orders.Concat(plan.Signatures))
+            foreach (var row in plan.Orders.Concat(plan.ToSign))
                 if (row.Source == CertificateSource.Acme && random.Next(3) == 0)
                     _plane.Fail(row);
                 else

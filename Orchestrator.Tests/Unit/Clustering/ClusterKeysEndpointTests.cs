@@ -87,7 +87,7 @@ public sealed class ClusterKeysEndpointTests
         await loop.CheckAsync(CancellationToken.None);
         await loop.CheckAsync(CancellationToken.None);
         Assert.That(_host.State.Cluster!.Rotation is not null, Is.EqualTo(rotates));
-        Assert.That(_host.State.Cluster.Successions, Has.Length.EqualTo(rotates ? 1 : 0));
+        Assert.That(_host.State.Cluster.CrossSignatures, Has.Length.EqualTo(rotates ? 1 : 0));
     }
 
     [Test]
@@ -140,10 +140,10 @@ public sealed class ClusterKeysEndpointTests
     [Test]
     public async Task A_locked_manager_responds_with_Dockers_messages()
     {
-        _host.Node.Status = new LocalNodeStatus { Role = LocalNodeRole.Manager, IsLocked = true, Error = NodeRefusals.Locked };
+        _host.Node.Status = new LocalNodeStatus { Role = LocalNodeRole.Manager, IsLocked = true, Error = NodeRoleErrors.Locked };
         Assert.That((string?)(await _host.GetAsync("/info")).Json["Swarm"]!["LocalNodeState"], Is.EqualTo("locked"));
         Assert.That((await _host.GetAsync("/services")).Message, Does.StartWith("Swarm is encrypted and needs to be unlocked"));
-        Assert.That((await _host.PostAsync("/swarm/init", """{"ForceNewCluster":true}""")).Message, Is.EqualTo(NodeRefusals.Locked));
+        Assert.That((await _host.PostAsync("/swarm/init", """{"ForceNewCluster":true}""")).Message, Is.EqualTo(NodeRoleErrors.Locked));
         Assert.That((await _host.SendAsync("POST", "/swarm/leave")).Message, Does.StartWith("Swarm is encrypted and locked."));
         Assert.That((await _host.PostAsync("/swarm/unlock", """{"UnlockKey":"x"}""")).Message, Is.EqualTo("invalid key string"));
         var key = UnlockKeys.Create(IdSource.Secure);
@@ -160,7 +160,7 @@ public sealed class ClusterKeysEndpointTests
             Change.Update(_host.State.Cluster! with { CaCertificate = ca.CertificatePem, CaKey = ca.KeyPem }),
             Change.Update(node with
             {
-                Tls = new NodeTls(), Description = node.Description with { Abilities = AgentAbilities.CaRotation },
+                Tls = new NodeTls(), Description = node.Description with { Capabilities = AgentCapabilities.CaRotation },
             }));
     }
 

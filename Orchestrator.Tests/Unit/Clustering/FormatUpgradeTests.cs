@@ -33,11 +33,11 @@ public sealed class FormatUpgradeTests
     private static MemberStatus Status(int own, string others)
     {
         var peers = others.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select((format, at) => new PeerStatus(
-            new Member(new MemberId((ulong)at + 2), $"n{at + 2}", "", Votes: at == 0), 0, format[0] != '-', "")
+            new Member(new MemberId((ulong)at + 2), $"n{at + 2}", "", IsVoter: at == 0), 0, format[0] != '-', "")
         {
             Format = int.Parse(format.TrimStart('-'), null),
         }).ToArray();
-        var self = new Member(new MemberId(1), "n1", "", Votes: true);
+        var self = new Member(new MemberId(1), "n1", "", IsVoter: true);
         return new MemberStatus
         {
             Self = self.Id, Format = own, Peers = [.. peers],

@@ -130,7 +130,7 @@ public sealed class GroupAdmissionTests
         await Founder.AddRowAsync(again.NodeId);
         await again.StartAsync([Founder], port);
         Assert.That(Founder.Node.Status.Membership.Removed, Is.EqualTo(new[] { new MemberId(Id) }));
-        await Eventually.True("it has a vote", () => Founder.Node.Status.Membership.Find(again.Member) is { Votes: true });
+        await Eventually.True("it has a vote", () => Founder.Node.Status.Membership.Find(again.Member) is { IsVoter: true });
     }
 
     [Test]
@@ -149,7 +149,7 @@ public sealed class GroupAdmissionTests
         Assert.That(group.Incarnation, Is.EqualTo(Request.Incarnation));
         await Founder.SetRoleAsync(Joiner.NodeId, NodeRole.Worker);
         var why = (await Assert.ThrowsAsync<GroupException>(() => Joiner.Client.RequestGroupAsync([Founder.Address], default)))!;
-        Assert.That(why.Failure, Is.EqualTo(GroupFailure.Refused), why.Message);
+        Assert.That(why.Failure, Is.EqualTo(GroupFailure.Rejected), why.Message);
         Assert.That(why.Message, Does.Contain("has the worker role"));
     }
 

@@ -89,11 +89,11 @@ public sealed class ManagerCertificateTests
         {
             Directory = new DataPaths(_directory.Path).Log,
             Node = node.Value,
-            IfNew = new NewMember(new MemberId(1), new Membership
+            InitialMember = new NewMember(new MemberId(1), new Membership
             {
                 Incarnation = 7,
                 Members = [.. Enumerable.Range(1, 3).Select(id => new Member(
-                    new MemberId((ulong)id), id == 1 ? node.Value : $"node-{id}", $"10.0.0.{id}:2377", Votes: true))],
+                    new MemberId((ulong)id), id == 1 ? node.Value : $"node-{id}", $"10.0.0.{id}:2377", IsVoter: true))],
             }),
         };
         var command = RecordSerializer.Serialize(_founder.FirstTransaction(

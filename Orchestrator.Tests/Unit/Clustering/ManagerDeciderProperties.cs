@@ -39,22 +39,22 @@ public sealed class ManagerDeciderProperties
     {
         foreach (var member in view.Membership.Members)
         {
-            if (!member.Votes && view.IsDesired(member) && view.IsReachable(member) && view.CaughtUp.Contains(member.Id))
+            if (!member.IsVoter && view.IsDesired(member) && view.IsReachable(member) && view.CaughtUp.Contains(member.Id))
                 Assert.That(view.OtherMembersOfNode(member), Is.Not.Empty, $"{member} should have a vote");
             if (!view.IsDesired(member))
-                Assert.That(view.MarginWithout(member), Is.LessThan(0), $"{member} could go");
+                Assert.That(view.ToleranceWithout(member), Is.LessThan(0), $"{member} could go");
             if (!view.IsReachable(member) && view.OtherMembersOfNode(member).Any(view.IsReachable))
-                Assert.That(view.MarginWithout(member), Is.LessThan(0), $"{member} is replaced");
+                Assert.That(view.ToleranceWithout(member), Is.LessThan(0), $"{member} is replaced");
         }
     }
 
-    private static int Margin(ManagerView view) => QuorumMargin.Of(view.Membership, view.IsReachable);
+    private static int Margin(ManagerView view) => FaultTolerance.Of(view.Membership, view.IsReachable);
 
     private static ManagerView RandomView(Random random)
     {
         var count = random.Next(1, 9);
         var members = Enumerable.Range(1, count).Select(id => new Member(
-            new MemberId((ulong)id), $"n{random.Next(1, count + 2)}", $"a{id}", Votes: id == 1 || random.Next(3) > 0)).ToArray();
+            new MemberId((ulong)id), $"n{random.Next(1, count + 2)}", $"a{id}", IsVoter: id == 1 || random.Next(3) > 0)).ToArray();
         var others = members.Skip(1).Where(_ => random.Next(4) > 0).Select(member => member.Id).ToArray();
         var nodes = Enumerable.Range(1, count + 1).Where(_ => random.Next(6) > 0).Select(id => ManagerViews.Manager($"n{id}") with
         {

@@ -56,7 +56,7 @@ public sealed class ManagerLossTests
     {
         var (state, group) = Read("1+ 2+ 3x");
         var required = ManagerLoss.Preconditions(state, group, state.Node(new NodeId("m2"))!, force: false);
-        Assert.That(required.Select(change => (change.Kind, change.Key)), Is.EqualTo(new[] { (ChangeKind.Require, "m1") }));
+        Assert.That(required.Select(change => (change.Kind, change.Key)), Is.EqualTo(new[] { (ChangeKind.Precondition, "m1") }));
     }
 
     private static string? RefusalOf(string group, string gone, bool force)

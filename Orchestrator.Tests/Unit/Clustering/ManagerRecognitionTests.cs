@@ -9,8 +9,8 @@ namespace Orchestrator.Tests.Unit.Clustering;
 /// <summary>Which nodes count as managers, regardless of their certificates.</summary>
 public sealed class ManagerRecognitionTests
 {
-    private static readonly Member Self = new(new MemberId(1), "self", "", Votes: true);
-    private static readonly Member Other = new(new MemberId(2), "other", "", Votes: true);
+    private static readonly Member Self = new(new MemberId(1), "self", "", IsVoter: true);
+    private static readonly Member Other = new(new MemberId(2), "other", "", IsVoter: true);
     private static readonly Membership Both = new() { Incarnation = 7, Members = [Self, Other] };
     private static readonly Membership Alone = Both.Remove(Other.Id);
 

@@ -58,9 +58,9 @@ internal static class ManagerViews
         ManagerStep.Remove removed => view with { Membership = view.Membership.Remove(removed.Member.Id) },
         ManagerStep.TransferLeadership => view with
         {
-            Self = view.Membership.Members.First(member => member.Votes && view.Reachable.Contains(member.Id)).Id,
+            Self = view.Membership.Members.First(member => member.IsVoter && view.Reachable.Contains(member.Id)).Id,
             Reachable = view.Reachable.Add(view.Self)
-                .Remove(view.Membership.Members.First(member => member.Votes && view.Reachable.Contains(member.Id)).Id),
+                .Remove(view.Membership.Members.First(member => member.IsVoter && view.Reachable.Contains(member.Id)).Id),
         },
         _ => view,
     };

@@ -14,7 +14,7 @@ public sealed class FormatMigrationTests
     {
         var store = new StateStore();
         store.Apply(1, Transaction.Of(Change.Create(new Cluster { Id = new ClusterId("c") })));
-        Assert.That(store.Apply(2, FormatMigration.To(Formats.Networks, store.Current, new NetworkId("n"), Now)).Refusal, Is.Null);
+        Assert.That(store.Apply(2, FormatMigration.To(Formats.Networks, store.Current, new NetworkId("n"), Now)).Rejection, Is.Null);
         Assert.That(store.Current.Format, Is.EqualTo(Formats.Networks));
         Assert.That(store.Current.IngressNetwork, Is.SameAs(store.Current.NetworkNamed("ingress")).And.Not.Null);
         Assert.That(store.Current.Cluster!.LastNetwork, Is.EqualTo(store.Current.IngressNetwork!.Number));

@@ -17,12 +17,12 @@ public sealed class RaftGroupTests
         var leader = await group.LeaderAsync();
         var follower = group.Followers(leader).First();
         var seen = new LocalManagerGroup(follower.Node, new StateStore());
-        await group.UntilAsync("all are reachable", () => seen.Status.Margin == 1);
+        await group.UntilAsync("all are reachable", () => seen.Status.FaultTolerance == 1);
         Assert.That(seen.Status.Leader, Is.EqualTo(new NodeId($"n{leader.Id}")));
-        Assert.That(seen.Status.Members.Select(member => $"{member.Node} {member.Address} {member.Votes}"),
+        Assert.That(seen.Status.Members.Select(member => $"{member.Node} {member.Address} {member.IsVoter}"),
             Is.EqualTo(new[] { "n1 a1 True", "n2 a2 True", "n3 a3 True" }));
         group.Network.Isolate(follower.Id, group.Ids);
-        await group.UntilAsync("it leads nobody and follows nobody", () => seen.Status is { Leader: null, Margin: -1 });
+        await group.UntilAsync("it leads nobody and follows nobody", () => seen.Status is { Leader: null, FaultTolerance: -1 });
         Assert.That(seen.Status.Members.Where(member => member.IsReachable).Select(member => member.Node),
             Is.EqualTo(new[] { new NodeId($"n{follower.Id}") }));
     }
@@ -35,8 +35,8 @@ public sealed class RaftGroupTests
         group.AddJoiner(9);
         await group.DriveAsync(alone.Changes.AddLearnerAsync(new Member(new MemberId(9), "n9", "a9", false), default));
         var status = new LocalManagerGroup(alone.Node, new StateStore()).Status;
-        Assert.That(status.Members.Select(member => $"{member.Node} {member.Votes}"), Is.EqualTo(new[] { "n1 True", "n9 False" }));
-        Assert.That(status.Margin, Is.Zero);
+        Assert.That(status.Members.Select(member => $"{member.Node} {member.IsVoter}"), Is.EqualTo(new[] { "n1 True", "n9 False" }));
+        Assert.That(status.FaultTolerance, Is.Zero);
     }
 
     [Test]
@@ -53,13 +53,13 @@ public sealed class RaftGroupTests
     public void A_member_that_lost_data_reports_it_and_does_not_count_for_quorum()
     {
         var status = LocalManagerGroup.Of(Alone() with { LostData = "the log was cut" }, new ControlPlane().State);
-        Assert.That(status.Margin, Is.EqualTo(-1));
+        Assert.That(status.FaultTolerance, Is.EqualTo(-1));
         Assert.That(status.Members.Single().Problem, Is.EqualTo("the log was cut"));
     }
 
     private static MemberStatus Alone()
     {
-        var self = new Member(new MemberId(1), "n1", "", Votes: true);
+        var self = new Member(new MemberId(1), "n1", "", IsVoter: true);
         return new MemberStatus { Self = self.Id, Membership = new Membership { Incarnation = 1, Members = [self] } };
     }
 }

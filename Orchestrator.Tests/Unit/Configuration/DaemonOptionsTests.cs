@@ -55,8 +55,8 @@ public sealed class DaemonOptionsTests
     [TestCase("[::1]:9100", "[::1]:9100")]
     public void The_webhook_listener_address_can_be_set(string text, string address)
     {
-        Assert.That(Read([], [], null).HookAddress, Is.Null);
-        Assert.That(Read(new() { ["hook-addr"] = [text] }, [], null).HookAddress, Is.EqualTo(IPEndPoint.Parse(address)));
+        Assert.That(Read([], [], null).WebhookAddress, Is.Null);
+        Assert.That(Read(new() { ["hook-addr"] = [text] }, [], null).WebhookAddress, Is.EqualTo(IPEndPoint.Parse(address)));
     }
 
     [TestCase("10.0.0.1", "10.0.0.1:9323")]

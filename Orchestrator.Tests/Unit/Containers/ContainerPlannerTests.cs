@@ -12,9 +12,9 @@ public sealed class ContainerPlannerTests
 {
     private const string OnB = """ "Env": ["constraint:node==b"] """;
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
-    private static readonly NodeSurvey Nothing = new([], null, [], []);
+    private static readonly NodeInventory Nothing = new([], null, [], []);
 
-    private readonly Dictionary<NodeId, NodeSurvey> _surveys = [];
+    private readonly Dictionary<NodeId, NodeInventory> _surveys = [];
     private StateSnapshot _state = null!;
     private int _ids;
 
@@ -71,9 +71,9 @@ public sealed class ContainerPlannerTests
     public void Removing_containers_frees_all_of_their_usage()
     {
         RunMany(3, """ "HostConfig": {"Memory": 5, "PortBindings": {"80/tcp": [{"HostPort": "80"}]}} """);
-        Assert.That(_state.UsageOf(new NodeId("a")).MemoryBytes, Is.EqualTo(5));
+        Assert.That(_state.AllocatedOn(new NodeId("a")).MemoryBytes, Is.EqualTo(5));
         Apply([.. _state.Standalones.Values.Select(container => Change.Delete(container))]);
-        Assert.That(_state.UsageByNode, Is.Empty);
+        Assert.That(_state.AllocatedByNode, Is.Empty);
     }
 
     [TestCase(""" "Env": ["affinity:container==db"] """)]
@@ -239,11 +239,11 @@ public sealed class ContainerPlannerTests
             """;
         Sync(Now, Running);
         Assert.That((_state.Standalones["id1"].ContainerId, _state.Standalones["id1"].Name), Is.EqualTo(("f00d", "renamed")));
-        Assert.That(_state.UsageOf(new NodeId("b")).IsFree(new HostPort(PortProtocol.Tcp, 32768)), Is.False);
+        Assert.That(_state.AllocatedOn(new NodeId("b")).IsFree(new HostPort(PortProtocol.Tcp, 32768)), Is.False);
         Assert.That(StandaloneRecords.Decide(_state, new NodeId("b"), StandaloneListing.Read([JsonNode.Parse(Running)!]), Now), Is.Empty, "nothing is written twice");
 
         Sync(Now, Running.Replace("running", "exited"));
-        Assert.That(_state.UsageByNode, Is.Empty);
+        Assert.That(_state.AllocatedByNode, Is.Empty);
         Sync(Now, Running.Replace("f00d", "a copy with the same labels"));
         Assert.That(_state.Standalones, Is.Empty);
     }

@@ -12,7 +12,7 @@ public sealed class CanaryWaitTests
     [TestCase(0, "running", false)]
     public void Scaling_waits_for_the_replicas_beside_a_canary(int replicas, string oldTasks, bool isDone)
     {
-        var seen = new Observation("web", ServiceKind.Replicated, replicas)
+        var seen = new ServiceSnapshot("web", ServiceKind.Replicated, replicas)
         {
             UpdateState = "paused",
             IsCanary = true,
@@ -22,6 +22,6 @@ public sealed class CanaryWaitTests
         };
         var verdict = new ConvergenceTracker(isRollback: false) { AwaitsReplicas = true }
             .Evaluate(seen, ProgressEvaluator.Evaluate(seen), DateTimeOffset.UnixEpoch);
-        Assert.That(verdict.Kind, Is.EqualTo(isDone ? VerdictKind.Converged : VerdictKind.Waiting));
+        Assert.That(verdict.Kind, Is.EqualTo(isDone ? RolloutPhase.Converged : RolloutPhase.Waiting));
     }
 }

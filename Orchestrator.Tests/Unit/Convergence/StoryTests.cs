@@ -37,12 +37,12 @@ public sealed class StoryTests
     {
         using var output = new StringWriter { NewLine = "\n" };
         var head = ShellWords.Split(script[0]); // service NAME KIND WANTED plain|terminal [rollback]
-        var service = new Observation(head[1], Enum.Parse<ServiceKind>(head[2], ignoreCase: true), int.Parse(head[3], CultureInfo.InvariantCulture));
+        var service = new ServiceSnapshot(head[1], Enum.Parse<ServiceKind>(head[2], ignoreCase: true), int.Parse(head[3], CultureInfo.InvariantCulture));
         var printer = head[4] == "plain"
             ? new ProgressPrinter(output, LineStyle.Plain, redraw: false)
             : new ProgressPrinter(output, new LineStyle(true, false, 20, 60), redraw: true);
         var tracker = new ConvergenceTracker(isRollback: head.Contains("rollback"));
-        Verdict? verdict = null;
+        RolloutState? verdict = null;
         foreach (var poll in Polls(script))
         {
             var seen = Read(service, poll);
@@ -73,7 +73,7 @@ public sealed class StoryTests
         yield return poll!;
     }
 
-    private static Observation Read(Observation service, List<string> poll)
+    private static ServiceSnapshot Read(ServiceSnapshot service, List<string> poll)
     {
         var (tasks, former) = (new List<ObservedTask>(), new List<ObservedTask>());
         var nodes = ImmutableDictionary.CreateBuilder<string, string>();

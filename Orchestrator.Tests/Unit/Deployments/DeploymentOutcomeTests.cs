@@ -213,12 +213,12 @@ public sealed class DeploymentOutcomeTests
     [Test]
     public async Task A_path_that_moves_to_another_service_stays_protected_until_that_is_ready()
     {
-        await DeployAsync(Site("web", "web:1", "a.test=80", $"{RouteOptions.Scoped.Label}: '/admin allow-ip=10.0.0.0/8'"));
+        await DeployAsync(Site("web", "web:1", "a.test=80", $"{RouteOptions.Overrides.Label}: '/admin allow-ip=10.0.0.0/8'"));
         Run(10);
         _starting.Add("admin:1");
         await DeployAsync($"{Site("web", "web:1", "a.test=80")}, {Site("admin", "admin:1", "a.test/admin=80")}");
         Run(30);
-        Assert.That(ScopedOptions.LabelsAt(Served("web"), "a.test", "/admin").Keys, Has.Member(GatewayOptions.AllowedClients.Label));
+        Assert.That(RouteOverrides.LabelsAt(Served("web"), "a.test", "/admin").Keys, Has.Member(GatewayOptions.AllowedClients.Label));
     }
 
     [Test]
@@ -236,7 +236,7 @@ public sealed class DeploymentOutcomeTests
     private static string Site(string name, string image, string domains, string labels = "", string action = "pause") =>
         $"{name}: {{image: '{image}', deploy: {{update_config: {{failure_action: {action}}}, labels: {{swarmnet.domain: '{domains}', {labels}}}}}}}";
 
-    private ServiceSpec Served(string name) => ServedSpecs.Of(Plane.State, State.Service(_commands.IdOf(name))!).Spec;
+    private ServiceSpec Served(string name) => EffectiveSpecs.Of(Plane.State, State.Service(_commands.IdOf(name))!).Spec;
 
     private async Task StartSecondMigrationAsync()
     {

@@ -65,7 +65,7 @@ internal sealed class DeploymentRig(ApiHost host) : IAsyncDisposable
             .. state.Services.Values.Select(one => $"service {one.Namespace}/{one.Spec.Name} {one.Revision}")
                 .Concat(state.Networks.Values.Select(one => $"network {one.Namespace}/{one.Spec.Name}"))
                 .Concat(state.All(StoredKinds.ServiceNames).Values.Select(one => $"name {one.Namespace}/{one.Spec.Name}"))
-                .Concat(state.Secrets.Values.Concat<TaskFile>(state.Configs.Values).Where(one => !one.IsReplaced)
+                .Concat(state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Where(one => !one.IsReplaced)
                     .Select(one => $"file {one.Namespace}/{one.Name} {one.Number} {Encoding.UTF8.GetString(one.Data.Span)}"))
                 .Order(StringComparer.Ordinal),
         ];

@@ -8,7 +8,7 @@ public sealed class ActiveFirewallTests
     private const string Routes = "route=default via 192.0.2.1 dev eth0\nroute=10.0.0.0/24 dev eth1 proto kernel\n";
     private const string Allow = "allow from 10.0.0.2 to any port 4789 proto udp";
 
-    private static readonly FirewallNeeds Worker = new([IPAddress.Parse("10.0.0.2")], 4789);
+    private static readonly RequiredPorts Worker = new([IPAddress.Parse("10.0.0.2")], 4789);
 
     [Test]
     public void An_inactive_firewall_is_ignored() => Assert.That(ActiveFirewall.Parse("ufw=Status: inactive\n" + Routes), Is.Empty);

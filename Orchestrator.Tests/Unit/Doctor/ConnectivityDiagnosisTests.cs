@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Doctor;
 
 public sealed class ConnectivityDiagnosisTests
 {
-    private static readonly NetworkFacts Healthy = new()
+    private static readonly NetworkDiagnostics Healthy = new()
     {
         DeviceMtu = 1500, TaskMtu = 1450, PeerPaths = [new PeerPath("10.0.0.2", 1450, true), new PeerPath("10.0.0.3", 1450, true)],
     };
@@ -42,11 +42,11 @@ public sealed class ConnectivityDiagnosisTests
     {
         Assert.That(Only(Healthy with { LacksRules = true }), Is.EqualTo((Severity.Warn,
             "rules for published ports were just removed from this host's firewall")));
-        Assert.That(Only(new NetworkFacts { Error = "networks need nft: apt-get install nftables" }), Is.EqualTo((Severity.Error,
+        Assert.That(Only(new NetworkDiagnostics { Error = "networks need nft: apt-get install nftables" }), Is.EqualTo((Severity.Error,
             "networking is unavailable on this host: networks need nft: apt-get install nftables")));
     }
 
-    private static (Severity, string) Only(NetworkFacts facts)
+    private static (Severity, string) Only(NetworkDiagnostics facts)
     {
         var finding = ConnectivityDiagnosis.Of(facts).Single();
         Assert.That((finding.Detail, finding.Fix), Is.Not.EqualTo(("", "")));

@@ -10,17 +10,17 @@ public sealed class DiagnosisTests
 
     private static readonly DateTimeOffset Now = new(2026, 11, 21, 12, 0, 0, TimeSpan.Zero);
 
-    private static readonly HostFacts Healthy = new()
+    private static readonly HostDiagnostics Healthy = new()
     {
         Now = Now,
         Node = new LocalNodeStatus { Role = LocalNodeRole.Manager, NodeId = new NodeId("n1") },
-        Disk = new DiskFacts
+        Disk = new DiskDiagnostics
         {
             Directory = "/data", FreeBytes = 50 * GiB, TotalBytes = 100 * GiB, Flush = TimeSpan.FromMilliseconds(1),
         },
-        Engine = new EngineFacts { Runtime = "docker", CgroupVersion = 2, OpenFiles = 65_536 },
-        Certificate = new CertificateFacts(Now.AddDays(-45), Now.AddDays(45)),
-        Group = new GroupFacts
+        Engine = new EngineDiagnostics { Runtime = "docker", CgroupVersion = 2, OpenFiles = 65_536 },
+        Certificate = new CertificateDiagnostics(Now.AddDays(-45), Now.AddDays(45)),
+        Group = new GroupDiagnostics
         {
             Voters = 3,
             Reachable = 3,
@@ -63,7 +63,7 @@ public sealed class DiagnosisTests
     [Test]
     public void A_one_way_partition_is_distinguished_from_a_full_one()
     {
-        var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Probe = new PeerAnswer(false, default, default) });
+        var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Probe = new PeerProbeResult(false, default, default) });
         Assert.That(Of(oneWay, "link").Summary, Is.EqualTo("the manager at 10.0.0.2:2377 is reachable, but cannot reach this manager"));
         var cut = WithPeer(Peer("10.0.0.2:2377") with { IsReachable = false, Problem = "connection refused", Probe = null });
         Assert.That(Of(cut, "link").Summary, Is.EqualTo("the manager at 10.0.0.2:2377 is unreachable from this host: connection refused"));
@@ -76,7 +76,7 @@ public sealed class DiagnosisTests
     [TestCase(400.0, 0.1, Severity.Error)]
     public void Clock_skew_is_rated_after_allowing_for_the_round_trip(double ahead, double trip, Severity severity)
     {
-        var answer = new PeerAnswer(true, TimeSpan.FromSeconds(ahead), TimeSpan.FromSeconds(trip));
+        var answer = new PeerProbeResult(true, TimeSpan.FromSeconds(ahead), TimeSpan.FromSeconds(trip));
         Assert.That(Of(WithPeer(Peer("a") with { Probe = answer }), "clock").Severity, Is.EqualTo(severity));
     }
 
@@ -111,21 +111,21 @@ public sealed class DiagnosisTests
     [TestCase(1, 90, Severity.Error)]
     public void An_overdue_certificate_renewal_is_reported(int from, int to, Severity severity)
     {
-        var certificate = new CertificateFacts(Now.AddDays(from), Now.AddDays(to));
+        var certificate = new CertificateDiagnostics(Now.AddDays(from), Now.AddDays(to));
         Assert.That(Of(Healthy with { Certificate = certificate }, "certificate").Severity, Is.EqualTo(severity));
     }
 
     [Test]
     public void Every_problem_has_an_explanation_and_a_fix()
     {
-        var findings = Diagnosis.Of(new HostFacts
+        var findings = Diagnosis.Of(new HostDiagnostics
         {
             Now = Now,
             Node = new LocalNodeStatus { Role = LocalNodeRole.Manager, Error = "no leader" },
-            Disk = new DiskFacts { Directory = "/data", TotalBytes = 1, Error = "Input/output error" },
-            Engine = new EngineFacts { Runtime = "docker", Error = "no answer", CgroupVersion = 1, OpenFiles = 1024 },
-            Certificate = new CertificateFacts(Now.AddDays(-91), Now.AddDays(-1)),
-            Group = new GroupFacts { Voters = 3, Reachable = 1, LostData = "index 7", Peers = [new PeerFacts { Address = "a" }] },
+            Disk = new DiskDiagnostics { Directory = "/data", TotalBytes = 1, Error = "Input/output error" },
+            Engine = new EngineDiagnostics { Runtime = "docker", Error = "no answer", CgroupVersion = 1, OpenFiles = 1024 },
+            Certificate = new CertificateDiagnostics(Now.AddDays(-91), Now.AddDays(-1)),
+            Group = new GroupDiagnostics { Voters = 3, Reachable = 1, LostData = "index 7", Peers = [new PeerDiagnostics { Address = "a" }] },
         });
         Assert.That(findings.Select(finding => finding.Severity), Has.None.EqualTo(Severity.Ok));
         Assert.That(findings.Select(finding => finding.Check), Is.EqualTo((string[])
@@ -134,15 +134,15 @@ public sealed class DiagnosisTests
         Assert.That(findings.Select(finding => finding.Fix), Has.None.Empty);
     }
 
-    private static Finding Of(HostFacts facts, string check) =>
+    private static Finding Of(HostDiagnostics facts, string check) =>
         Diagnosis.Of(facts).First(finding => finding.Check == check);
 
-    private static HostFacts WithPeer(PeerFacts peer) => Healthy with { Group = Healthy.Group! with { Peers = [peer] } };
+    private static HostDiagnostics WithPeer(PeerDiagnostics peer) => Healthy with { Group = Healthy.Group! with { Peers = [peer] } };
 
-    private static PeerFacts Peer(string address) => new()
+    private static PeerDiagnostics Peer(string address) => new()
     {
         Address = address,
         IsReachable = true,
-        Probe = new PeerAnswer(true, TimeSpan.FromMilliseconds(3), TimeSpan.FromMilliseconds(2)),
+        Probe = new PeerProbeResult(true, TimeSpan.FromMilliseconds(3), TimeSpan.FromMilliseconds(2)),
     };
 }

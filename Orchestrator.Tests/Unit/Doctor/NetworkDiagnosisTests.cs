@@ -72,7 +72,7 @@ public sealed class NetworkDiagnosisTests
         Start("10.0.0.0/8");
         Apply(
             Change.Create(Network("web", 1)),
-            Node("busy", new NodeNetworking { TakenPorts = ["tcp/80 nginx (812)", "udp/53 dnsmasq (77)"] }));
+            Node("busy", new NodeNetworking { PortConflicts = ["tcp/80 nginx (812)", "udp/53 dnsmasq (77)"] }));
         Assert.That(Findings().Skip(1), Is.EqualTo(new[]
         {
             (Severity.Warn, "published ports that are not forwarded to tasks on node busy: tcp/80 nginx (812), udp/53 dnsmasq (77)"),
@@ -104,5 +104,5 @@ public sealed class NetworkDiagnosisTests
     }
 
     private void Apply(params Change[] changes) =>
-        Assert.That(store.Apply(++index, Transaction.Of(changes)).Refusal, Is.Null);
+        Assert.That(store.Apply(++index, Transaction.Of(changes)).Rejection, Is.Null);
 }

@@ -166,7 +166,7 @@ public sealed class EngineProxyTests
             _app = WebServer.Create(NullLoggerFactory.Instance, new ApiAuthenticator(_context), kestrel =>
             {
                 WebServer.ApplyLimits(kestrel.Limits);
-                kestrel.ListenUnixSocket(ApiPath, options => options.Use(RawConnection.Middleware(ApiSocketKind.Own, TimeProvider.System)));
+                kestrel.ListenUnixSocket(ApiPath, options => options.Use(RawConnection.Middleware(ApiSocketKind.Daemon, TimeProvider.System)));
             });
             ApiApplication.Map(_app, _context, TimeProvider.System);
         }

@@ -80,7 +80,7 @@ public sealed class EventEndpointTests
             Assert.That(await NextAsync(all), Does.StartWith("service create "));
 
         // Simulates a snapshot from an older version, which has no events.
-        var older = RecordSerializer.Serialize(StateImage.Of(host.State) with { Events = null });
+        var older = RecordSerializer.Serialize(SerializedState.Of(host.State) with { Events = null });
         host.Store.ReadSnapshot(host.State.Index, older)();
         using var events = await FollowAsync("", "&since=1.5");
         Assert.That(await NextAsync(events), Does.Match(

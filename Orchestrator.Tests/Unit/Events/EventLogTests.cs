@@ -45,9 +45,9 @@ public sealed class EventLogTests
     public void A_snapshot_preserves_all_events()
     {
         var log = EventLog.Empty.With([At(1, 0), At(2, 1)]).With([At(3, 24.5)]);
-        var image = RecordSerializer.Deserialize<EventImage>(RecordSerializer.Serialize(log.ToImage()));
+        var image = RecordSerializer.Deserialize<SerializedEvents>(RecordSerializer.Serialize(log.ToSerialized()));
         var read = EventLog.Of(image);
-        Assert.That(RecordSerializer.Serialize(read.ToImage()), Is.EqualTo(RecordSerializer.Serialize(log.ToImage())));
+        Assert.That(RecordSerializer.Serialize(read.ToSerialized()), Is.EqualTo(RecordSerializer.Serialize(log.ToSerialized())));
         Assert.That(Shown(read.After(EventCursor.Start)), Is.EqualTo("2-0 3-0"));
     }
 

@@ -18,7 +18,7 @@ public sealed class AccessRuleTests
     [Test]
     public void The_login_of_one_path_is_held_only_there()
     {
-        var earlier = ScopedOptions.WithItems(Site(null), [new("a.test", "/admin", GatewayOptions.BasicAuth, "admins")]);
+        var earlier = RouteOverrides.WithItems(Site(null), [new("a.test", "/admin", GatewayOptions.BasicAuth, "admins")]);
         var held = AccessRules.KeepRemoved(Site(null), earlier);
         Assert.That((LoginAt(held, "/admin"), LoginAt(held, "")), Is.EqualTo(("admins", (string?)null)));
     }
@@ -34,5 +34,5 @@ public sealed class AccessRuleTests
     }
 
     private static string? LoginAt(ServiceSpec spec, string path) =>
-        ScopedOptions.LabelsAt(spec, "a.test", path).GetValueOrDefault(GatewayOptions.BasicAuth.Label);
+        RouteOverrides.LabelsAt(spec, "a.test", path).GetValueOrDefault(GatewayOptions.BasicAuth.Label);
 }

@@ -22,7 +22,7 @@ public sealed class DomainUpdateTests
         _plane = NetworkedPlane.Create();
         _plane.Propose(new Transaction { Format = Formats.Gateway });
         _plane.AddNetworkedNode(Node.Value, 1);
-        _plane.ChangeNode(Node.Value, node => node with { Description = node.Description with { Abilities = AgentAbilities.Gateway } });
+        _plane.ChangeNode(Node.Value, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.Gateway } });
         _plane.AddNetwork("back");
     }
 

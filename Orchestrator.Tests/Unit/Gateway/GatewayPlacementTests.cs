@@ -131,8 +131,8 @@ internal sealed class GatewayPlacementTests : RouteFixture
         var description = node.Description with
         {
             Hostname = name,
-            Networking = new NodeNetworking { TakenPorts = takenPorts },
-            Abilities = AgentAbilities.Gateway | AgentAbilities.DataSafety,
+            Networking = new NodeNetworking { PortConflicts = takenPorts },
+            Capabilities = AgentCapabilities.Gateway | AgentCapabilities.DataSafety,
         };
         return Host.ApplyAsync(name == node.Description.Hostname
             ? Change.Update(node with { Description = description })

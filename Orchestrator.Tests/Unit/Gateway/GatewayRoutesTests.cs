@@ -26,7 +26,7 @@ public sealed class GatewayRoutesTests
     public void SetUp()
     {
         _plane = NetworkedPlane.Create();
-        Assert.That(_plane.Propose(new Transaction { Format = Formats.Gateway }).Refusal, Is.Null);
+        Assert.That(_plane.Propose(new Transaction { Format = Formats.Gateway }).Rejection, Is.Null);
         _plane.AddNetwork("app");
         _plane.AddNetworkedNode("one", 1);
         _plane.AddNetworkedNode("idle", 2);
@@ -115,7 +115,7 @@ public sealed class GatewayRoutesTests
         Next();
         Place("node.hostname==idle");
         AssertWithdrawn(Next()!);
-        _plane.ChangeNode("idle", node => node with { Description = node.Description with { Abilities = AgentAbilities.DataSafety } });
+        _plane.ChangeNode("idle", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.DataSafety } });
         var joined = Next()!;
         Assert.That((joined.Services.Sum(service => service.Http!.Routes.Length), joined.Certificates.Length), Is.EqualTo((2, 1)));
         _plane.ChangeNode("idle", node => node with { Description = node.Description with { Hostname = "other" } });
@@ -123,7 +123,7 @@ public sealed class GatewayRoutesTests
         PutCertificate("shop.test", "secret key");
         Assert.That(Next(), Is.Null);
 
-        static void AssertWithdrawn(NetworkSet set)
+        static void AssertWithdrawn(NetworkUpdate set)
         {
             Assert.That(set.Services.Select(service => service.Http!.Routes.Length), Is.EqualTo([0, 0]));
             Assert.That(set.RemovedCertificates, Is.EqualTo(["web.test"]));
@@ -161,7 +161,7 @@ public sealed class GatewayRoutesTests
         AddService("api", (HttpOptions.Ports, "80"));
         Assert.That(NeedsProxy(caller));
 
-        bool NeedsProxy(ServiceId id) => SchedulingRequest.Of(_plane.State.Service(id)!, _plane.State).RequiredAbilities.HasFlag(AgentAbilities.Gateway);
+        bool NeedsProxy(ServiceId id) => SchedulingRequest.Of(_plane.State.Service(id)!, _plane.State).RequiredCapabilities.HasFlag(AgentCapabilities.Gateway);
     }
 
     [Test]
@@ -200,7 +200,7 @@ public sealed class GatewayRoutesTests
         _plane.Apply(Change.Create(new GatewaySettings { Placement = GatewayPlacement.Default with { Constraints = [constraint] } }));
     }
 
-    private NetworkSet? Next(bool hasGateway = true)
+    private NetworkUpdate? Next(bool hasGateway = true)
     {
         var (before, node) = (_table, _plane.State.Node(new("idle"))!);
         _table = _table.After(_plane.State, _now);

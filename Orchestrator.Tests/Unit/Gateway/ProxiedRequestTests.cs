@@ -51,7 +51,7 @@ public sealed class ProxiedRequestTests
         story.Run();
         story.Want(TaskState.Shutdown);
         Assert.That(
-            TaskStepper.Next(story.View.Task, story.View.Seen, story.Now + TimeSpan.FromSeconds(waited)) switch
+            TaskStepper.Next(story.View.Task, story.View.Observed, story.Now + TimeSpan.FromSeconds(waited)) switch
             {
                 Step.Drain drain => $"{(drain.OnlyProxied ? "" : "all")} {(drain.WaitsForProxies ? "proxied" : "")}".Trim(),
                 Step.Stop => "stop",
@@ -71,7 +71,7 @@ public sealed class ProxiedRequestTests
         { IsInUse = true };
         story.Run();
         story.Want(TaskState.Shutdown);
-        var (view, seen) = (story.View, (InspectResult.Seen)story.View.Seen with { Requests = ["download"] });
+        var (view, seen) = (story.View, (InspectResult.Present)story.View.Observed with { Requests = ["download"] });
         Assert.That(Next(1), Is.InstanceOf<Step.Drain>());
 
         view = TaskProgress.ApplyReport(view, (Step.Report)Next(7));

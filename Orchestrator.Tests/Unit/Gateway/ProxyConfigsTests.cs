@@ -13,7 +13,7 @@ public sealed class ProxyConfigsTests
     [Test]
     public void A_domain_needs_a_proxy_on_a_node_without_tasks()
     {
-        var desired = DesiredOf(Domain, TaskOf("web", 5, node: 2), TaskOf("web", 6, node: 2) with { Serves = false });
+        var desired = DesiredOf(Domain, TaskOf("web", 5, node: 2), TaskOf("web", 6, node: 2) with { IsReady = false });
         var config = ProxyConfigs.Of(desired);
         Assert.That(desired.NeedsRouter);
         Assert.That(config.SourceAddress, Is.EqualTo("169.254.0.1"));
@@ -28,7 +28,7 @@ public sealed class ProxyConfigsTests
         Assert.That(remote.Services, Is.Empty);
         Assert.That(remote.Certificates, Is.Empty);
 
-        var local = ProxyConfigs.Of(DesiredOf(Mesh, TaskOf("web", 5, node: 2), TaskOf("job", 6, node: 1) with { Serves = false }));
+        var local = ProxyConfigs.Of(DesiredOf(Mesh, TaskOf("web", 5, node: 2), TaskOf("job", 6, node: 1) with { IsReady = false }));
         Assert.That(local.Services.Single().VirtualAddresses, Is.EqualTo(["10.0.1.2", "fd00::2"]));
         Assert.That(local.Callers.Select(caller => $"{caller.Name} {caller.Addresses.Single()}"), Is.EqualTo(["job 10.0.1.6"]));
     }
@@ -85,9 +85,9 @@ public sealed class ProxyConfigsTests
         Assert.That(ProxyConfigs.IsMeshReady(unlisted, before, task.Id));
         Assert.That(ProxyConfigs.IsMeshReady(unlisted, MeshRedirect.None, task.Id), Is.False);
 
-        NetworkIntent Joining(NetworkIntent to, string network) => to with
+        DesiredNetworkState Joining(DesiredNetworkState to, string network) => to with
         {
-            Joining = to.Joining.SetItem(task.Id, new TaskNetworks(
+            PreparedTasks = to.PreparedTasks.SetItem(task.Id, new TaskNetworks(
                 task.Id, [new AssignedNetwork { Network = new RoutedNetwork { Id = new NetworkId(network), Number = 1 } }], null)),
         };
     }
@@ -139,12 +139,12 @@ public sealed class ProxyConfigsTests
 
     private static RoutedTask TaskOf(string service, int host, int node) => new()
     {
-        Id = new TaskId($"t{host}"), Service = new ServiceId(service), Name = $"{service}.1", Node = node, Serves = true,
+        Id = new TaskId($"t{host}"), Service = new ServiceId(service), Name = $"{service}.1", Node = node, IsReady = true,
         Addresses = [new NetworkAddress { Network = new NetworkId("app"), Address = $"10.0.1.{host}" }],
     };
 
-    private static NetworkIntent DesiredOf(HttpService http, params RoutedTask[] tasks) => new(
-        NetworkView.Empty.With(new NetworkSet
+    private static DesiredNetworkState DesiredOf(HttpService http, params RoutedTask[] tasks) => new(
+        NetworkView.Empty.With(new NetworkUpdate
         {
             Complete = true, Self = 1, ResultsIn = 1, Tasks = [.. tasks],
             Networks = http.MeshPorts.IsEmpty ? [] : [new RoutedNetwork { Id = new NetworkId("app"), Number = 1, Attachable = true }],

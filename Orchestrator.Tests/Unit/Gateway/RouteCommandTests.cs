@@ -111,7 +111,7 @@ internal sealed class RouteCommandTests : RouteFixture
     public async Task Explain_and_doctor_name_nodes_that_do_not_serve()
     {
         await SucceedAsync(Create("shop", "--domain shop.test"));
-        await SetNetworkingAsync(new NodeNetworking { TakenPorts = ["tcp/8080 other (1)", "tcp/443 nginx (812)"] });
+        await SetNetworkingAsync(new NodeNetworking { PortConflicts = ["tcp/8080 other (1)", "tcp/443 nginx (812)"] });
         Assert.That(await DiagnoseAsync(), Has.All.Contain("has a problem on manager1: its ports are taken: tcp/443 nginx (812)")
             .And.All.Contain("no ready task").And.All.Contain("the certificate has not been issued yet"));
         await SetNetworkingAsync(new NodeNetworking { ProxyError = "the proxy exited" });
@@ -210,7 +210,7 @@ internal sealed class RouteCommandTests : RouteFixture
     /// <returns>the output of explain and of doctor</returns>
     private async Task<string[]> DiagnoseAsync()
     {
-        Host.Node.Facts = new HostFacts { Disk = new DiskFacts { Directory = "/data", Flush = TimeSpan.Zero }, Engine = new EngineFacts() };
+        Host.Node.Facts = new HostDiagnostics { Disk = new DiskDiagnostics { Directory = "/data", Flush = TimeSpan.Zero }, Engine = new EngineDiagnostics() };
         return [(await SucceedAsync("explain service shop")).Out, (await RunAsync("doctor")).Out];
     }
 

@@ -15,8 +15,8 @@ internal sealed class RouteOptionTests : RouteFixture
     public async Task UpgradeNodeAsync()
     {
         var node = Host.State.Node(FakeNode.Id)!;
-        var abilities = OptionRules.SupportedAbilities | AgentAbilities.Teams | AgentAbilities.ServiceNames;
-        await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Abilities = abilities } }));
+        var abilities = OptionRules.SupportedCapabilities | AgentCapabilities.MultiTenancy | AgentCapabilities.ServiceNames;
+        await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = abilities } }));
         _table = RouteTable.Of(Host.State);
     }
 
@@ -103,7 +103,7 @@ internal sealed class RouteOptionTests : RouteFixture
         var older = ApiHost.SampleNode("old", "old");
         await Host.ApplyAsync(Change.Create(older with
         {
-            Description = older.Description with { Networking = new(), Abilities = AgentAbilities.Gateway },
+            Description = older.Description with { Networking = new(), Capabilities = AgentCapabilities.Gateway },
         }));
         await SucceedAsync(Create("web", "--domain a.test --domain-compress"));
     }

@@ -202,7 +202,7 @@ public sealed class SiteUpdateTests
         Start(1);
         _plane.ChangeNode("one", node => node with
         {
-            Description = node.Description with { Abilities = node.Description.Abilities & ~AgentAbilities.DataSafety },
+            Description = node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.DataSafety },
         });
         Update();
         var id = Newest.Id;
@@ -277,8 +277,8 @@ public sealed class SiteUpdateTests
     private void AddNode(string name, int number)
     {
         _plane.AddNetworkedNode(name, number);
-        var abilities = Enum.GetValues<AgentAbilities>().Aggregate((all, one) => all | one);
-        _plane.ChangeNode(name, node => node with { Description = node.Description with { Abilities = abilities } });
+        var abilities = Enum.GetValues<AgentCapabilities>().Aggregate((all, one) => all | one);
+        _plane.ChangeNode(name, node => node with { Description = node.Description with { Capabilities = abilities } });
     }
 
     private void Start(int replicas, Func<ServiceSpec, ServiceSpec>? change = null)
@@ -343,7 +343,7 @@ public sealed class SiteUpdateTests
         return _routes;
     }
 
-    private TaskId[] Serving() => [.. Routes().Tasks.Values.Where(task => task.Serves).Select(task => task.Id)];
+    private TaskId[] Serving() => [.. Routes().Tasks.Values.Where(task => task.IsReady).Select(task => task.Id)];
 
     private TaskId[] AwaitingMinReady() => [.. Routes().Tasks.Values.Where(task => task.AwaitsMinReady).Select(task => task.Id)];
 

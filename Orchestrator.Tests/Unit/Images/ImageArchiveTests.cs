@@ -155,7 +155,7 @@ public sealed class ImageArchiveTests
         var digest = PushedReference.DigestOf(Base);
         Assert.That(ImageName.TryParse(written, out var name), Is.True);
         Assert.That(PushedReference.TagOf(name!), Is.EqualTo(tag));
-        Assert.That(PushedReference.InEngine(name!.PinnedTo(digest)), Is.EqualTo($"{repository}:swarmnet-{Digest(Base)[7..55]}"));
+        Assert.That(PushedReference.EngineNameOf(name!.PinnedTo(digest)), Is.EqualTo($"{repository}:swarmnet-{Digest(Base)[7..55]}"));
         Assert.That(PushedReference.IsPushed(name.PinnedTo(Digest(Base))), Is.False);
     }
 

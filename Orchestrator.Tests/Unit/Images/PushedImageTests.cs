@@ -71,7 +71,7 @@ public sealed class PushedImageTests
         await host.PostAsync("/services/create", $$"""{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"{{First}}"} } }""");
         await host.PostAsync("/service-hooks/create?service=web", "");
         var update = new ImageUpdate(host.Context.Manager!, host.Context.Registries);
-        Assert.That((await update.RunAsync(host.State.ServiceHooks.Values.Single(), "", "", default)).Image, Is.EqualTo(Second));
+        Assert.That((await update.RunAsync(host.State.DeployWebhooks.Values.Single(), "", "", default)).Image, Is.EqualTo(Second));
         Assert.That((await host.GetAsync("/nodes/a")).Body, Does.Contain("\"Hostname\":\"a\"").And.Not.Contain(PushedImage.LabelPrefix));
     }
 
@@ -135,11 +135,11 @@ public sealed class PushedImageTests
         var image = "app:1@" + PushedReference.DigestOf([1]);
         AddNode("a", Copy(image, 1));
         AddNode("b");
-        Assert.That(ImageCatalog.NeededSpareCopies(_plane.State), Is.Empty);
+        Assert.That(ImageCatalog.NeededReplications(_plane.State), Is.Empty);
         AddService(image, 0);
-        Assert.That(ImageCatalog.NeededSpareCopies(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), image) }));
+        Assert.That(ImageCatalog.NeededReplications(_plane.State), Is.EqualTo(new[] { (new NodeId("b"), image) }));
         AddNode("c", Copy(image, 1));
-        Assert.That(ImageCatalog.NeededSpareCopies(_plane.State), Is.Empty);
+        Assert.That(ImageCatalog.NeededReplications(_plane.State), Is.Empty);
     }
 
     [Test]
@@ -218,7 +218,7 @@ public sealed class PushedImageTests
         AddNode("b");
         var sidecar = new PodContainer { Name = "log", Kind = PodContainerKind.Sidecar, Container = new() { Image = "app:1" } };
         foreach (var node in _plane.State.Nodes.Keys)
-            _plane.ChangeNode(node, old => old with { Description = old.Description with { Abilities = AgentAbilities.Pods } });
+            _plane.ChangeNode(node, old => old with { Description = old.Description with { Capabilities = AgentCapabilities.Pods } });
         _plane.Propose(new Transaction { Format = Formats.Pods });
         _plane.AddService("web", 2, spec => ImageCatalog.Pin(_plane.State, spec with
         {

@@ -188,7 +188,7 @@ public sealed class ApplyTests
         await cluster.ApplyAsync(Secret("db", "a: x") + Object(
             "Job", "migrate", $"spec: {{ template: {{ spec: {{ restartPolicy: Never, containers: [{{ name: a, image: registry.test/a:1, {UsesSecret} }}] }} }} }}", "batch/v1"));
         await cluster.ApplyAsync(Secret("db", keys));
-        Assert.That(cluster.Service("migrate").Job!.Runs.Select(run => (run.Number, run.IsOpen)), Is.EqualTo([(1UL, true)]));
+        Assert.That(cluster.Service("migrate").Job!.Runs.Select(run => (run.Number, run.IsActive)), Is.EqualTo([(1UL, true)]));
     }
 
     [Test]

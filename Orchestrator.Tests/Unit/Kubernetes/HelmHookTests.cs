@@ -175,7 +175,7 @@ public sealed class HelmHookTests
     private async Task<string> RunsOfAsync(string objects, string failing = "")
     {
         await cluster.OkAsync(Deploy, objects);
-        var jobs = cluster.State.Services.Values.Where(service => service.Job?.Newest is { IsOpen: true }).ToArray();
+        var jobs = cluster.State.Services.Values.Where(service => service.Job?.Newest is { IsActive: true }).ToArray();
         foreach (var job in jobs)
         {
             var outcome = job.Spec.Name == failing ? JobOutcome.Failed : JobOutcome.Complete;

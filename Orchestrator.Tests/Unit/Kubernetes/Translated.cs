@@ -63,11 +63,11 @@ internal sealed record Translated(ManifestPlan? Plan, ImmutableArray<ComposeProb
             var ids = stack.Secrets.Concat(stack.Configs).Select(file => file.Name).Distinct()
                 .ToDictionary(name => name, name => $"id-{name}");
             foreach (var service in stack.Services)
-                ServiceSpecMapper.Read(FileIds.Fill(service.Spec, ids, ids));
+                ServiceSpecMapper.FromDto(FileIds.Fill(service.Spec, ids, ids));
             foreach (var secret in stack.Secrets.Select(file => file.Request).OfType<TaskFileSpecDto>())
-                TaskFileMapper.Read(FileKind.Secret, default, secret);
+                SecretOrConfigMapper.FromDto(FileKind.Secret, default, secret);
             foreach (var config in stack.Configs.Select(file => file.Request).OfType<TaskFileSpecDto>())
-                TaskFileMapper.Read(FileKind.Config, default, config);
+                SecretOrConfigMapper.FromDto(FileKind.Config, default, config);
         }
     }
 }

@@ -122,7 +122,7 @@ public sealed class ControllerLoopTests
         foreach (var part in parts)
         {
             Assert.That(part.Changes, Has.Length.LessThan(600));
-            Assert.That(plane.Propose(part).Refusal, Is.Null);
+            Assert.That(plane.Propose(part).Rejection, Is.Null);
             Assert.That(plane.Wanted(id).Select(task => task.Slot), Is.Unique);
             Assert.That(plane.Wanted(id), Has.Length.EqualTo(1800));
         }

@@ -41,7 +41,7 @@ public sealed class WatchLoopTests
     public async Task The_end_of_a_job_runs_a_step(CancellationToken ct)
     {
         var job = new TaskCompletionSource();
-        var loop = RunAsync([() => new(OnEnd: [job.Task])], ct);
+        var loop = RunAsync([() => new(OnCompletion: [job.Task])], ct);
         Assert.That(loop.IsCompleted, Is.False);
         job.SetResult();
         await loop;
@@ -52,8 +52,8 @@ public sealed class WatchLoopTests
     {
         var loop = RunAsync(
             [
-                () => NextStep.Retry, () => throw new ProposalException(ProposalFailure.NoLeader, "no leader"),
-                () => NextStep.Retry, () => new(TimeSpan.FromMilliseconds(7)), () => NextStep.Retry,
+                () => Requeue.Retry, () => throw new ProposalException(ProposalFailure.NoLeader, "no leader"),
+                () => Requeue.Retry, () => new(TimeSpan.FromMilliseconds(7)), () => Requeue.Retry,
             ], ct);
         foreach (var milliseconds in new[] { 250, 500, 1000, 7, 250 })
         {
@@ -67,9 +67,9 @@ public sealed class WatchLoopTests
         _store.Apply(_store.Current.Index + 1, Transaction.Of(Change.Create(new Node { Id = new NodeId(name) })));
 
     /// <summary>Completes at the step after the given ones, in which the Raft log shuts down.</summary>
-    private async Task RunAsync(Func<NextStep>[] steps, CancellationToken ct)
+    private async Task RunAsync(Func<Requeue>[] steps, CancellationToken ct)
     {
-        var left = new Queue<Func<NextStep>>(steps);
+        var left = new Queue<Func<Requeue>>(steps);
         var shutdown = new ProposalException(ProposalFailure.ShuttingDown, "shut down");
         var loop = new WatchLoop("test", _store, _time, NullLogger.Instance)
             .RunAsync(_ => Task.FromResult(left.TryDequeue(out var step) ? step() : throw shutdown), ct);

@@ -26,7 +26,7 @@ public sealed class CallerFilterTests
 
     [Test]
     public void A_new_caller_that_is_not_ready_only_adds_elements() => Assert.That(
-        FilterOf(DesiredOf([Guarded], Db, Web with { Serves = false })).ChangesSince(FilterOf(DesiredOf([Guarded], Db))),
+        FilterOf(DesiredOf([Guarded], Db, Web with { IsReady = false })).ChangesSince(FilterOf(DesiredOf([Guarded], Db))),
         Is.EqualTo("add element inet sn_policy any4_db { 10.0.1.3 }\nadd element inet sn_policy known4 { 10.0.1.3 }\n"));
 
     [Test]
@@ -50,9 +50,9 @@ public sealed class CallerFilterTests
         Assert.That(TaskWithPolicy.AllOf(Joining(DesiredOf([Guarded with { Endpoints = [] }])), []), Is.Empty);
         Assert.That(TaskWithPolicy.AllOf(Joining(DesiredOf([Guarded], Web)), []), Is.Empty, "its address has a new owner");
 
-        static NetworkIntent Joining(NetworkIntent desired) => desired with
+        static DesiredNetworkState Joining(DesiredNetworkState desired) => desired with
         {
-            Joining = desired.Joining.Add(new TaskId("new"), new TaskNetworks(
+            PreparedTasks = desired.PreparedTasks.Add(new TaskId("new"), new TaskNetworks(
                 new TaskId("new"), [new AssignedNetwork { Network = Back, Address = "10.0.1.3" }], null)),
         };
     }
@@ -64,15 +64,15 @@ public sealed class CallerFilterTests
     public void A_bucket_holds_50_ms_but_at_least_two_packets(long rate, int mtu, string expected) =>
         Assert.That(ShapingDevices.Bucket("bi0", rate, mtu), Does.EndWith($"rate {rate}bit {expected}\n"));
 
-    private static CallerFilter FilterOf(NetworkIntent desired) => CallerFilter.Of(desired.View, TaskWithPolicy.AllOf(desired, []));
+    private static CallerFilter FilterOf(DesiredNetworkState desired) => CallerFilter.Of(desired.View, TaskWithPolicy.AllOf(desired, []));
 
-    private static NetworkIntent DesiredOf(RoutedService[] services, params RoutedTask[] tasks) => new(
-        NetworkView.Empty.With(new NetworkSet { Complete = true, Self = 1, Services = [.. services], Tasks = [.. tasks] })!,
+    private static DesiredNetworkState DesiredOf(RoutedService[] services, params RoutedTask[] tasks) => new(
+        NetworkView.Empty.With(new NetworkUpdate { Complete = true, Self = 1, Services = [.. services], Tasks = [.. tasks] })!,
         [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
 
     private static RoutedTask Row(string service, int node, string address) => new()
     {
-        Id = new TaskId($"{service}1"), Service = new ServiceId(service), Node = node, Serves = true,
+        Id = new TaskId($"{service}1"), Service = new ServiceId(service), Node = node, IsReady = true,
         Addresses = [new NetworkAddress { Network = Back.Id, Address = address }],
     };
 }

@@ -92,7 +92,7 @@ public sealed class ClusterNamesTests
         var labels = StringMap.Empty.Add(ServiceOptions.PublishNotReady.Label, publishes ? "true" : "false");
         var address = Start(Service("etcd", labels: labels), "t1", TaskState.Starting);
         Assert.That(Resolve("tasks.etcd"), Is.EqualTo(publishes ? address : ""));
-        Assert.That(_view.Tasks["t1"].Serves, Is.False, "load balancers still skip it");
+        Assert.That(_view.Tasks["t1"].IsReady, Is.False, "load balancers still skip it");
         _plane.ChangeTask("t1", task => task with { Desired = TaskState.Shutdown });
         Assert.That(Resolve("tasks.etcd"), Is.Empty);
     }

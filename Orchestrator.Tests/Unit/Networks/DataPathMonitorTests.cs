@@ -87,7 +87,7 @@ public sealed class DataPathMonitorTests
             };
             await new DataPathMonitor(context, new NodeWriter(context)).CheckAsync(CancellationToken.None);
             table = table.After(store.Current);
-            return table.Routes.Services[web.Value].Tasks.Values.Count(task => task.Serves);
+            return table.Routes.Services[web.Value].Tasks.Values.Count(task => task.IsReady);
         }
     }
 }

@@ -47,7 +47,7 @@ public sealed class EngineNetworkReconcilerTests : IAsyncDisposable
     [Test]
     public async Task The_runtime_receives_all_networks_at_each_change()
     {
-        _known.Apply(new NetworkSet
+        _known.Apply(new NetworkUpdate
         {
             Complete = true,
             Networks =
@@ -58,14 +58,14 @@ public sealed class EngineNetworkReconcilerTests : IAsyncDisposable
         });
         await AssertSentAsync(1, "lan macvlan lan-config a=b", "shop   ");
 
-        _known.Apply(new NetworkSet { RemovedNetworks = [new NetworkId("lan")], Networks = [Network("back")] });
+        _known.Apply(new NetworkUpdate { RemovedNetworks = [new NetworkId("lan")], Networks = [Network("back")] });
         await AssertSentAsync(2, "back   ", "shop   ");
     }
 
     [Test]
     public async Task Attachable_networks_are_synced_again_without_a_change()
     {
-        _known.Apply(new NetworkSet { Complete = true, Networks = [Network("shop") with { Attachable = true }] });
+        _known.Apply(new NetworkUpdate { Complete = true, Networks = [Network("shop") with { Attachable = true }] });
         foreach (var seconds in new[] { 10, 1 })
         {
             await _clock.UntilTimerAsync(TimeSpan.FromSeconds(seconds));
@@ -78,7 +78,7 @@ public sealed class EngineNetworkReconcilerTests : IAsyncDisposable
     public async Task A_failed_network_update_is_retried()
     {
         _runtime.Before = (_, _) => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is away");
-        _known.Apply(new NetworkSet { Complete = true, Networks = [Network("shop")] });
+        _known.Apply(new NetworkUpdate { Complete = true, Networks = [Network("shop")] });
         await _clock.UntilTimerAsync(TimeSpan.FromSeconds(5));
         Assert.That(_runtime.KeptNetworks, Is.Empty);
 
@@ -91,7 +91,7 @@ public sealed class EngineNetworkReconcilerTests : IAsyncDisposable
     public async Task The_runtime_keeps_its_networks_until_the_first_manager_update()
     {
         _keeper.RequestSync(isUrgent: true);
-        _known.Apply(new NetworkSet { Complete = true, Networks = [Network("shop")] });
+        _known.Apply(new NetworkUpdate { Complete = true, Networks = [Network("shop")] });
         await Eventually.True("the runtime is told", () => !_runtime.KeptNetworks.IsEmpty);
         Assert.That(_runtime.KeptNetworks.First().Single().Name, Is.EqualTo("shop"));
     }

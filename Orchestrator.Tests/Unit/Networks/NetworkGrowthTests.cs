@@ -38,7 +38,7 @@ public sealed class NetworkGrowthTests
         Fill(Formats.Volumes);
         var growth = Decide().Single();
         plane.AddNetwork("faster");
-        Assert.That(plane.Propose(growth).Refusal, Is.Not.Null);
+        Assert.That(plane.Propose(growth).Rejection, Is.Not.Null);
     }
 
     [TestCase(Formats.Volumes, "10.7.0.0/24")]

@@ -14,14 +14,14 @@ internal sealed class NetworkMirror
     /// <summary>The rows as sorted strings, for comparing two mirrors.</summary>
     public IEnumerable<string> Rows => rows.Select(row => $"{row.Key} {Convert.ToHexString(row.Value)}");
 
-    public static NetworkMirror Of(NetworkSet set)
+    public static NetworkMirror Of(NetworkUpdate set)
     {
         var mirror = new NetworkMirror();
         mirror.Take(set);
         return mirror;
     }
 
-    public void Take(NetworkSet set)
+    public void Take(NetworkUpdate set)
     {
         Assert.That(set.Complete || set.AppliesTo == Number, "a set fits those before it");
         if (set.Complete)

@@ -84,7 +84,7 @@ public sealed class NetworkPolicyCommandTests
         var node = _host.State.Node(FakeNode.Id)!;
         await _host.ApplyAsync(Change.Update(node with
         {
-            Description = node.Description with { Networking = new NodeNetworking(), Abilities = AgentAbilities.None },
+            Description = node.Description with { Networking = new NodeNetworking(), Capabilities = AgentCapabilities.None },
         }));
         Assert.That((await RunAsync($"{Create} db --network back {flags} app")).Error, Does.Contain("runs an older version"));
     }
@@ -120,7 +120,7 @@ public sealed class NetworkPolicyCommandTests
         var older = ApiHost.SampleNode("old", "old");
         await _host.ApplyAsync(Change.Create(older with
         {
-            Description = older.Description with { Networking = new(), Abilities = AgentAbilities.Gateway },
+            Description = older.Description with { Networking = new(), Capabilities = AgentCapabilities.Gateway },
         }));
         var warnings = await WarningsAsync($"{Create} db --network back -p {port} --bandwidth-out 10mbit app");
         Assert.That(warnings.Contains("node old runs an older version"), Is.EqualTo(warns), warnings);

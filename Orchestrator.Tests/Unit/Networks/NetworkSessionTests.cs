@@ -53,7 +53,7 @@ public sealed class NetworkSessionTests
         var state = await manager.UntilAsync(now => now.Nodes.Values.All(row => row.Number > 0), ct);
         Assert.That(state.Nodes.Values.Select(row => row.Number), Is.EquivalentTo(new[] { 1, 2 }));
         Assert.That(state.Nodes.Values.Select(row => row.Description.Networking), Is.All.Not.Null);
-        var update = await first.ReceiveAsync<NetworkSet>(ct);
+        var update = await first.ReceiveAsync<NetworkUpdate>(ct);
         Assert.That((update.Complete, update.ResultsIn), Is.EqualTo((true, 1UL)));
         Assert.That(update.Self, Is.EqualTo(state.Node(node.NodeId)!.Number));
     }
@@ -78,10 +78,10 @@ public sealed class NetworkSessionTests
         await using var agent = await ConnectAsync(node, ct);
         await BothAsync(agent, ct);
         AddTask(node, "10.0.1.5", TaskState.Assigned);
-        var update = await agent.ReceiveAsync<NetworkSet>(ct);
+        var update = await agent.ReceiveAsync<NetworkUpdate>(ct);
         Assert.That((update.Complete, update.AppliesTo, update.ResultsIn), Is.EqualTo((false, 1UL, 2UL)));
         Assert.That(update.Networks.Single().Id, Is.EqualTo(Net));
-        Assert.That(update.Tasks.Single().Serves, Is.False);
+        Assert.That(update.Tasks.Single().IsReady, Is.False);
         var assigned = (await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single();
         Assert.That(assigned.Networks.Single().Address, Is.EqualTo("10.0.1.5"));
     }
@@ -100,8 +100,8 @@ public sealed class NetworkSessionTests
         manager.Update(manager.State.Task(task.Id)! with { Desired = TaskState.Shutdown });
         var leaving = await UntilAsync(agent, task.Id, serves: false, ct);
         var elsewhere = await UntilAsync(neighbour, task.Id, serves: false, ct);
-        await agent.SayAsync(new NetworkReceipt { Number = leaving }, ct);
-        await neighbour.SayAsync(new NetworkReceipt { Number = elsewhere }, ct);
+        await agent.SayAsync(new NetworkAck { Number = leaving }, ct);
+        await neighbour.SayAsync(new NetworkAck { Number = elsewhere }, ct);
         while (true)
             if (await agent.ReceiveAnyAsync(ct) is AssignmentSet set
                 && set.Put.Any(put => put.TaskId == task.Id && put.Desired == TaskState.Shutdown))
@@ -119,10 +119,10 @@ public sealed class NetworkSessionTests
         var task = AddTask(node, "10.0.1.5", TaskState.Running);
         manager.Update(task with { Desired = TaskState.Shutdown });
         await using var agent = await ConnectAsync(node, ct);
-        var update = await agent.ReceiveAsync<NetworkSet>(ct);
+        var update = await agent.ReceiveAsync<NetworkUpdate>(ct);
         Assert.That(update.Tasks.Single().Id, Is.EqualTo(task.Id));
         Assert.That((await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single().Desired, Is.EqualTo(TaskState.Running));
-        await agent.SayAsync(new NetworkReceipt { Number = update.ResultsIn }, ct);
+        await agent.SayAsync(new NetworkAck { Number = update.ResultsIn }, ct);
         Assert.That((await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single().Desired, Is.EqualTo(TaskState.Shutdown));
     }
 
@@ -138,15 +138,15 @@ public sealed class NetworkSessionTests
     {
         var kinds = new[] { await agent.ReceiveAnyAsync(ct), await agent.ReceiveAnyAsync(ct) }
             .Select(message => message.GetType().Name);
-        Assert.That(kinds, Is.EquivalentTo(new[] { nameof(NetworkSet), nameof(AssignmentSet) }));
+        Assert.That(kinds, Is.EquivalentTo(new[] { nameof(NetworkUpdate), nameof(AssignmentSet) }));
     }
 
     private static async Task UntilBothServeAsync(ScriptedAgent agent, CancellationToken ct)
     {
         var serving = new HashSet<TaskId>();
         while (serving.Count < 2)
-            if (await agent.ReceiveAnyAsync(ct) is NetworkSet set)
-                serving.UnionWith(set.Tasks.Where(task => task.Serves).Select(task => task.Id));
+            if (await agent.ReceiveAnyAsync(ct) is NetworkUpdate set)
+                serving.UnionWith(set.Tasks.Where(task => task.IsReady).Select(task => task.Id));
     }
 
     private static async Task<ulong> UntilAsync(ScriptedAgent agent, TaskId task, bool serves, CancellationToken ct)
@@ -156,7 +156,7 @@ public sealed class NetworkSessionTests
             var message = await agent.ReceiveAnyAsync(ct);
             Assert.That(message is AssignmentSet set && set.Put.Any(put => put.Desired > TaskState.Complete), Is.False,
                 "no stop before every node has taken the task out");
-            if (message is NetworkSet update && update.Tasks.Any(row => row.Id == task && row.Serves == serves))
+            if (message is NetworkUpdate update && update.Tasks.Any(row => row.Id == task && row.IsReady == serves))
                 return update.ResultsIn;
         }
     }

@@ -75,9 +75,9 @@ public sealed class PrimaryNameTests
         var address = Address;
         _plane.UpdateService(_db, spec => spec with { Endpoint = new() { Mode = EndpointMode.DnsRoundRobin } });
         Assert.That(Address, Is.EqualTo(address));
-        Assert.That(_plane.State.Claims.Keys, Does.Contain(Claim.Address(new("net-net"), address)));
+        Assert.That(_plane.State.IndexEntries.Keys, Does.Contain(IndexKey.Address(new("net-net"), address)));
         _plane.UpdateService(_db, spec => spec with { Labels = StringMap.Empty });
-        Assert.That(_plane.State.Claims.Keys, Does.Not.Contain(Claim.Address(new("net-net"), address)));
+        Assert.That(_plane.State.IndexEntries.Keys, Does.Not.Contain(IndexKey.Address(new("net-net"), address)));
     }
 
     [Test]
@@ -127,11 +127,11 @@ public sealed class PrimaryNameTests
     {
         _plane.ReportRole(_first);
         AssertLeadsTo(_first);
-        _plane.ChangeNode("two", node => node with { Description = node.Description with { Abilities = default } });
+        _plane.ChangeNode("two", node => node with { Description = node.Description with { Capabilities = default } });
         AssertLeadsTo(null);
         var (used, other) = (_plane.State.NetworkNamed("net")!, _plane.AddNetwork("other"));
-        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [used]), Is.EqualTo(AgentAbilities.RoleProbes));
-        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [other]), Is.EqualTo(AgentAbilities.None));
+        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [used]), Is.EqualTo(AgentCapabilities.RoleProbes));
+        Assert.That(PrimaryDnsRequirement.Of(_plane.State, [other]), Is.EqualTo(AgentCapabilities.None));
     }
 
     private void AssertLeadsTo(ServiceTask? primary)
@@ -141,7 +141,7 @@ public sealed class PrimaryNameTests
             _view = _view.With(set)!;
         var rules = RouterState.Of(_view, _view.Networks.Values, [], hasIpv6: false).Chains[$"vip_{Address}"];
         Assert.That(rules, Is.EqualTo(primary is null ? "" : $"dnat ip to {primary.Addresses[0].Address}\ndrop"));
-        var listed = _plane.State.TasksOf(_db).Values.Select(new TaskMapper(_plane.State).Write);
+        var listed = _plane.State.TasksOf(_db).Values.Select(new TaskMapper(_plane.State).ToDto);
         Assert.That(listed.SingleOrDefault(task => task.Status.Primary != false)?.Id, Is.EqualTo(primary?.Id.Value));
     }
 

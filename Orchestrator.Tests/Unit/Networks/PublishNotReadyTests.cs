@@ -4,18 +4,18 @@ namespace Orchestrator.Tests.Unit.Networks;
 
 public sealed class PublishNotReadyTests
 {
-    [TestCase("true", AgentAbilities.PublishNotReady, 201, "ID")]
-    [TestCase("false", AgentAbilities.None, 201, "ID")]
-    [TestCase("true", AgentAbilities.None, 503, "runs an older version")]
-    [TestCase("yes", AgentAbilities.PublishNotReady, 400, "expected true or false")]
+    [TestCase("true", AgentCapabilities.PublishNotReady, 201, "ID")]
+    [TestCase("false", AgentCapabilities.None, 201, "ID")]
+    [TestCase("true", AgentCapabilities.None, 503, "runs an older version")]
+    [TestCase("yes", AgentCapabilities.PublishNotReady, 400, "expected true or false")]
     public async Task The_label_needs_a_valid_value_and_nodes_that_support_it(
-        string value, AgentAbilities abilities, int status, string text)
+        string value, AgentCapabilities abilities, int status, string text)
     {
         await using var host = await ApiHost.StartManagerAsync();
         var node = host.State.Node(FakeNode.Id)!;
         await host.ApplyAsync(Change.Update(node with
         {
-            Description = node.Description with { Networking = new NodeNetworking(), Abilities = abilities },
+            Description = node.Description with { Networking = new NodeNetworking(), Capabilities = abilities },
         }));
         var answer = await host.PostAsync("/services/create", $$"""
             { "Name": "etcd", "Labels": { "swarmnet.publish-not-ready": "{{value}}" },

@@ -43,7 +43,7 @@ public sealed class RouteTableTests
         Assert.That(sent.Networks.Select(network => network.Name), Is.EqualTo(new[] { "my_net" }));
         Assert.That(sent.Services.Single().Endpoints.Single().Address, Is.EqualTo(plane.State.Service(web)!.VirtualAddresses[0].Address));
         var task = sent.Tasks.Single();
-        Assert.That((task.Name, task.Node, task.Serves), Is.EqualTo(("web.1", 1, true)));
+        Assert.That((task.Name, task.Node, task.IsReady), Is.EqualTo(("web.1", 1, true)));
 
         var elsewhere = Complete("two");
         Assert.That(elsewhere.Networks, Is.Empty);
@@ -74,7 +74,7 @@ public sealed class RouteTableTests
         }));
         var sent = Complete("three");
         Assert.That(sent.Networks.Single().Name, Is.EqualTo("open"));
-        Assert.That((sent.Tasks.Single().Node, sent.Tasks.Single().Serves), Is.EqualTo((2, true)));
+        Assert.That((sent.Tasks.Single().Node, sent.Tasks.Single().IsReady), Is.EqualTo((2, true)));
     }
 
     [TestCase(TaskState.Starting, TaskState.Running, false)]
@@ -85,7 +85,7 @@ public sealed class RouteTableTests
     {
         plane.AddNetworkedTask(web, "t2", "two", state);
         plane.ChangeTask("t2", task => task with { Desired = desired });
-        Assert.That(Complete("two").Tasks.Single(task => task.Id.Value == "t2").Serves, Is.EqualTo(serves));
+        Assert.That(Complete("two").Tasks.Single(task => task.Id.Value == "t2").IsReady, Is.EqualTo(serves));
     }
 
     [Test]
@@ -103,7 +103,7 @@ public sealed class RouteTableTests
     public void A_task_that_its_node_is_about_to_stop_gets_no_traffic()
     {
         plane.ChangeTask("t1", task => task with { Status = task.Status with { Error = "unhealthy container" } });
-        Assert.That(Complete("one").Tasks.Single().Serves, Is.False);
+        Assert.That(Complete("one").Tasks.Single().IsReady, Is.False);
     }
 
     [Test]
@@ -149,12 +149,12 @@ public sealed class RouteTableTests
         var table = RouteTable.Of(plane.State);
 
         plane.SetNodeState("two", NodeState.Down);
-        Assert.That(Row()?.Serves, Is.False, "another replica serves");
+        Assert.That(Row()?.IsReady, Is.False, "another replica serves");
         SetDataPath(isDown: true);
         Assert.That(Row(), Is.Null);
         SetDataPath(isDown: false);
         plane.ChangeTask("t1", task => task with { Desired = TaskState.Shutdown });
-        Assert.That(Row()?.Serves, Is.EqualTo(state == TaskState.Running), "no other replica serves");
+        Assert.That(Row()?.IsReady, Is.EqualTo(state == TaskState.Running), "no other replica serves");
         plane.ChangeTask("t2", task => task with { Desired = TaskState.Shutdown });
         Assert.That(Row(), Is.Null);
 
@@ -275,7 +275,7 @@ public sealed class RouteTableTests
         return names[..(1 + random.Next(names.Length - 1))];
     }
 
-    private NetworkSet Complete(string node) =>
+    private NetworkUpdate Complete(string node) =>
         new SessionNetworks().Next(RouteTable.Of(plane.State), plane.State.Node(new(node))!)!;
 
     private string[] Concerned(RouteTable before, RouteTable after)

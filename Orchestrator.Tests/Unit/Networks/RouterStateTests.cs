@@ -59,10 +59,10 @@ public sealed class RouterStateTests
         {
             HoldsConnections = holds, Endpoints = [new() { Network = network.Id, Address = "10.0.2.2" }],
         };
-        var view = NetworkView.Empty.With(new NetworkSet
+        var view = NetworkView.Empty.With(new NetworkUpdate
         {
             Complete = true, Self = 2, ResultsIn = 1, Services = [service],
-            Tasks = [TaskOf("next", "after", "10.0.2.5") with { Serves = false }],
+            Tasks = [TaskOf("next", "after", "10.0.2.5") with { IsReady = false }],
         })!;
         Assert.That(RouterState.Of(view, [network], [], hasIpv6: true).Chains["vip_10.0.2.2"], Is.EqualTo(rules));
     }
@@ -70,7 +70,7 @@ public sealed class RouterStateTests
     private static string RulesOf(params RoutedTask[] tasks) =>
         RouterState.Of(ViewOf(NetworkView.Empty, tasks), [], [], hasIpv6: true).Chains["pub_tcp_80"];
 
-    private static NetworkView ViewOf(NetworkView before, params RoutedTask[] tasks) => before.With(new NetworkSet
+    private static NetworkView ViewOf(NetworkView before, params RoutedTask[] tasks) => before.With(new NetworkUpdate
     {
         Complete = true, Self = 1, ResultsIn = 1, Tasks = [.. tasks],
         Services = [ServiceOf("web", Web), ServiceOf("shop", Web with { Published = 81 })],
@@ -83,7 +83,7 @@ public sealed class RouterStateTests
 
     private static RoutedTask TaskOf(string name, string network, string address, params PortConfig[] ports) => new()
     {
-        Id = new TaskId(name), Service = new ServiceId("web"), Node = 2, Serves = true, Ports = [.. ports],
+        Id = new TaskId(name), Service = new ServiceId("web"), Node = 2, IsReady = true, Ports = [.. ports],
         Addresses = [new NetworkAddress { Network = new NetworkId(network), Address = address }],
     };
 }

@@ -55,7 +55,7 @@ public sealed class StandaloneAttachTests : IAsyncDisposable
         {
             Loggers = NullLoggerFactory.Instance, Network = _network,
         };
-        _attacher = new StandaloneAttacher(_context, new ManagerRoster([_manager.Address]), _known);
+        _attacher = new StandaloneAttacher(_context, new ManagerList([_manager.Address]), _known);
         var server = new AttachSocketServer(_context, _attacher, _known);
         _known.Changed = _ => server.OnNetworksChanged();
         _runtime.Networks["e1"] = new NetworkId("shop");
@@ -166,7 +166,7 @@ public sealed class StandaloneAttachTests : IAsyncDisposable
     [Test]
     public void There_is_no_socket_before_there_is_a_network_to_join()
     {
-        _known.Apply(new NetworkSet { Complete = true, Networks = [Network("tasks-only")] });
+        _known.Apply(new NetworkUpdate { Complete = true, Networks = [Network("tasks-only")] });
         Assert.That(File.Exists(SocketPath), Is.False);
     }
 
@@ -177,7 +177,7 @@ public sealed class StandaloneAttachTests : IAsyncDisposable
         {
             Id = new TaskId("new"), Addresses = [new NetworkAddress { Network = new("shop"), Address = "10.0.1.9" }],
         };
-        _known.Apply(new NetworkSet { Tasks = [container, container with { Id = new TaskId("old"), Name = "solo" }] });
+        _known.Apply(new NetworkUpdate { Tasks = [container, container with { Id = new TaskId("old"), Name = "solo" }] });
         var engine = new FakeAttachments();
         _loops.Add(new StandaloneDnsNames(_context, _attacher, _known).RunAsync(engine, _stop.Token));
         await _clock.UntilTimerAsync(StandaloneDnsNames.RetryStep);
@@ -223,7 +223,7 @@ public sealed class StandaloneAttachTests : IAsyncDisposable
         public Task<bool> RestartFailedAsync(CancellationToken ct) => Task.FromResult(true);
     }
 
-    private void SetNetworks(params string[] containers) => _known.Apply(new NetworkSet
+    private void SetNetworks(params string[] containers) => _known.Apply(new NetworkUpdate
     {
         Complete = true,
         Self = 3,

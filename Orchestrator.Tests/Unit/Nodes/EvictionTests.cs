@@ -131,8 +131,8 @@ public sealed class EvictionTests
         {
             var decision = new RebalancingController().Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "all");
             foreach (var part in decision.Parts)
-                Assert.That(plane.Propose(part).Refusal, Is.Null);
-            wakeAt = decision.WakeAt;
+                Assert.That(plane.Propose(part).Rejection, Is.Null);
+            wakeAt = decision.RequeueAt;
             do
                 plane.Settle();
             while (RejectOnB());
@@ -196,7 +196,7 @@ public sealed class EvictionTests
         {
             plane.Settle();
             var task = plane.Wanted(web).Single(wanted => wanted.NodeId is not null);
-            tried.Add(task.Grant!.Ports.Single().Published);
+            tried.Add(task.Allocation!.Ports.Single().Published);
             plane.Report(task, TaskState.Rejected, "port is in use");
         }
         Assert.That(tried, Is.EqualTo(new[] { 8000u, 8001u, 8002u }));

@@ -152,7 +152,7 @@ internal sealed class MemoryPressureTests
         Assert.That(Evict(Usage(shortage: 41)), Is.Null);
         SetEviction("false");
         var decision = new MemoryEvictionController().Decide(new(_plane.State, _plane.Now, _plane.Ids) { Usage = Usage() }, "all");
-        Assert.That(decision is { Parts: [], WakeAt: null });
+        Assert.That(decision is { Parts: [], RequeueAt: null });
     }
 
     [Test]
@@ -162,7 +162,7 @@ internal sealed class MemoryPressureTests
         SetPressure("a");
         Evict();
         _plane.Converge();
-        var attributes = _plane.State.Events.ToImage().Events.SelectMany(one => one.Attributes).Select(pair => $"{pair.Key}={pair.Value}").ToArray();
+        var attributes = _plane.State.Events.ToSerialized().Events.SelectMany(one => one.Attributes).Select(pair => $"{pair.Key}={pair.Value}").ToArray();
         Assert.That(attributes, Has.One.EqualTo("memorypressure.new=true").And.One.StartsWith("reason=evicted under memory pressure"));
     }
 
@@ -218,7 +218,7 @@ internal sealed class MemoryPressureTests
         var context = new ReconcileContext(_plane.State, _plane.Now, _plane.Ids) { Usage = usage ?? Usage() };
         if (new MemoryEvictionController().Decide(context, "all").Parts.SingleOrDefault() is not { } part)
             return null;
-        Assert.That(_plane.Propose(part).Refusal, Is.Null);
+        Assert.That(_plane.Propose(part).Rejection, Is.Null);
         return _plane.State.SpecOf(part.Changes.Select(change => change.Value).OfType<ServiceTask>().Single()).Name;
     }
 

@@ -120,7 +120,7 @@ internal sealed class SignInFlowTests
     [TestCase("""{"email":"a@b","email_verified":false}""", "update sso --user-claim sub")]
     [TestCase("""{"email":"a@b","xms_edov":true,"_claim_names":{"groups":"src1"}}""", "too many groups")]
     public void A_refused_token_is_explained(string claims, string expected) =>
-        Assert.That(new TokenClaims(JsonElement.Parse(claims), default).RefusalFor(Provider), Does.Contain(expected));
+        Assert.That(new TokenClaims(JsonElement.Parse(claims), default).RejectionFor(Provider), Does.Contain(expected));
 
     /// <param name="refusal">the provider's reason to refuse a request, or null</param>
     private static async Task DeviceLoginAsync(Func<HttpRequest, string?> refusal)

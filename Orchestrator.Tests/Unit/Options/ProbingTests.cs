@@ -62,10 +62,10 @@ public sealed class ProbingTests
         string[] released = ["cmd", "http", "tcp", "interval", "timeout", "start-period", "retries"];
         foreach (var kind in ProbeOptions.Kinds.Remove(ServiceOptions.Primary))
             foreach (var option in kind.All)
-                Assert.That((option.RequiredFormat, option.RequiredAbility), Is.EqualTo(
+                Assert.That((option.RequiredFormat, option.RequiredCapability), Is.EqualTo(
                     kind != ServiceOptions.Startup && released.Contains(option.Label[kind.Prefix.Length..])
-                        ? (8, AgentAbilities.ProbesAndFencing)
-                        : (14, AgentAbilities.Pods)), option.Label);
+                        ? (8, AgentCapabilities.ProbesAndFencing)
+                        : (14, AgentCapabilities.Pods)), option.Label);
     }
 
     [Test]

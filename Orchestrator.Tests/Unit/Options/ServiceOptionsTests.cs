@@ -48,24 +48,24 @@ public sealed class ServiceOptionsTests
             + (option.AllowedOnContainer ? " Also a container label." : "") + " |";
     }
 
-    [TestCase("network-from=db volumes-from=db:ro", true, 0, AgentAbilities.None)]
-    [TestCase("exclusive=true ready.tcp=80 live.cmd=x live.retries=3 ready.timeout=x live.unknown=1", true, 8, AgentAbilities.ProbesAndFencing)]
-    [TestCase("exclusive=false exclusive=yes pull=missing publish-not-ready=false unknown=1", false, 0, AgentAbilities.None)]
-    [TestCase("strategy=random affinities=[] priority=1 preempt=true rebalance=auto balance=source", false, 0, AgentAbilities.None)]
-    [TestCase("schedule=@daily schedule.timezone=UTC schedule.concurrency=forbid schedule.missed=skip", false, 0, AgentAbilities.None)]
-    [TestCase("backoff-limit=1 ttl-after-finished=1h", false, 0, AgentAbilities.None)]
-    [TestCase("pull=always pull=never pull=x", false, 7, AgentAbilities.PullPolicies)]
-    [TestCase("depends-on=db update-canary=0 update-deadline=1m max-unavailable=1 reschedule=0s", false, 8, AgentAbilities.None)]
-    [TestCase("volume-failover=false publish-not-ready=true", false, 10, AgentAbilities.None)]
+    [TestCase("network-from=db volumes-from=db:ro", true, 0, AgentCapabilities.None)]
+    [TestCase("exclusive=true ready.tcp=80 live.cmd=x live.retries=3 ready.timeout=x live.unknown=1", true, 8, AgentCapabilities.ProbesAndFencing)]
+    [TestCase("exclusive=false exclusive=yes pull=missing publish-not-ready=false unknown=1", false, 0, AgentCapabilities.None)]
+    [TestCase("strategy=random affinities=[] priority=1 preempt=true rebalance=auto balance=source", false, 0, AgentCapabilities.None)]
+    [TestCase("schedule=@daily schedule.timezone=UTC schedule.concurrency=forbid schedule.missed=skip", false, 0, AgentCapabilities.None)]
+    [TestCase("backoff-limit=1 ttl-after-finished=1h", false, 0, AgentCapabilities.None)]
+    [TestCase("pull=always pull=never pull=x", false, 7, AgentCapabilities.PullPolicies)]
+    [TestCase("depends-on=db update-canary=0 update-deadline=1m max-unavailable=1 reschedule=0s", false, 8, AgentCapabilities.None)]
+    [TestCase("volume-failover=false publish-not-ready=true", false, 10, AgentCapabilities.None)]
     public void Stored_labels_keep_their_template_identity_and_requirements(
-        string labels, bool replacesTasks, int format, AgentAbilities abilities)
+        string labels, bool replacesTasks, int format, AgentCapabilities abilities)
     {
         foreach (var label in labels.Split(' '))
         {
             var spec = Spec(label);
             Assert.That(TemplateIdentity.AreEquivalent(spec, Spec("")), Is.EqualTo(!replacesTasks), label);
             Assert.That(OptionRules.Active(spec).SingleOrDefault()?.RequiredFormat ?? 0, Is.EqualTo(format), label);
-            Assert.That(OptionRules.RequiredAbilities(spec, spec), Is.EqualTo(abilities), label);
+            Assert.That(OptionRules.RequiredCapabilities(spec, spec), Is.EqualTo(abilities), label);
         }
     }
 

@@ -148,7 +148,7 @@ public sealed class LogSinkTests
     private Task ReceivedAsync(string text) => Eventually.True($"the line '{text}'", () =>
         _plugin.Bodies.LastOrDefault()?["lines"]!.AsArray().Any(line => (string)line!["text"]! == text) == true);
 
-    private Task SavedAsync(Func<ImmutableArray<SinkContainer>, bool> expected) =>
+    private Task SavedAsync(Func<ImmutableArray<SinkCursor>, bool> expected) =>
         Eventually.True("the saved positions", () => expected(new SinkProgress(Positions, NullLogger.Instance).Load()));
 
     private void Start()

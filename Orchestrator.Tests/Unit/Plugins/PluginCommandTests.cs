@@ -39,7 +39,7 @@ public sealed class PluginCommandTests
         await File.WriteAllTextAsync(file, "\ufeffs3cret\r\n");
         await SucceedAsync($"plugin set demo mode=a=b --from-file token={file} --call-timeout 2s --on-failure allow");
         await SucceedAsync("plugin enable -d demo");
-        var saved = BackupImage.Of(_host.State, default).Restore().PluginsFor(ExtensionPoints.Admission).Single();
+        var saved = SerializedBackup.Of(_host.State, default).Restore().PluginsFor(ExtensionPoints.Admission).Single();
         Assert.That((saved.Settings["token"], saved.Timeout.TotalSeconds, saved.FailsOpen), Is.EqualTo(("s3cret", 2.0, true)));
         Assert.That(await SucceedAsync("plugin inspect --pretty demo"), Does.Match(@"mode +a=b").And.Match(@"token +\(secret\)"));
 
@@ -104,12 +104,12 @@ public sealed class PluginCommandTests
                 Manifest = sink.Manifest! with { Version = "0.9" }, Phase = PluginPhase.Failed, Error = "it exited", RecordVersion = ulong.MaxValue,
             }),
             "lacks" => ScriptedNodes.SendAsync<PluginReport>(stream),
-            _ => throw new NodeStreamException(InviteOutcome.Sent),
+            _ => throw new NodeStreamException(DialBackOutcome.Sent),
         });
         _host.Context.Manager = _host.Context.Manager! with { Streams = nodes };
         foreach (var node in "has lacks mute old".Split(' ').Select(name => ApiHost.SampleNode(name, name)))
             await _host.ApplyAsync(Change.Create(
-                node.Key == "old" ? node : node with { Description = node.Description with { Abilities = AgentAbilities.Plugins } }));
+                node.Key == "old" ? node : node with { Description = node.Description with { Capabilities = AgentCapabilities.Plugins } }));
 
         await SucceedAsync("plugin enable -d demo token=a");
         Assert.That(nodes.Opened, Is.Empty, "workers do not need an admission plugin");

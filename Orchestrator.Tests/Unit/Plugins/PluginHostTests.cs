@@ -222,15 +222,15 @@ public sealed class PluginHostTests
         await proposer.ProposeAsync(
             Transaction.Of(Change.Create(Demo), Change.Create(Demo with { Name = "sink", Points = ExtensionPoints.Logs })), CancellationToken.None);
         var session = new SessionPlugins();
-        Assert.That(session.Next(store.Current, AgentAbilities.Pods), Is.Null, "an older agent");
-        var set = session.Next(store.Current, AgentAbilities.Plugins)!;
-        Assert.That(session.Next(store.Current, AgentAbilities.Plugins), Is.Null);
-        Assert.That(new SessionPlugins().Next(StateSnapshot.Empty, AgentAbilities.Plugins), Is.Not.Null);
+        Assert.That(session.Next(store.Current, AgentCapabilities.Pods), Is.Null, "an older agent");
+        var set = session.Next(store.Current, AgentCapabilities.Plugins)!;
+        Assert.That(session.Next(store.Current, AgentCapabilities.Plugins), Is.Null);
+        Assert.That(new SessionPlugins().Next(StateSnapshot.Empty, AgentCapabilities.Plugins), Is.Not.Null);
 
         await using var host = Start();
         host.Assign(set.Plugins);
         using var stop = new CancellationTokenSource();
-        var following = new PluginFollower(host, store, proposer, TimeProvider.System).RunAsync(stop.Token);
+        var following = new PluginReconciler(host, store, proposer, TimeProvider.System).RunAsync(stop.Token);
         await asked.Task.WaitAsync(Eventually.Patience);
         Assert.That(Names(), Is.EqualTo("sink"));
         confirmed.SetResult();

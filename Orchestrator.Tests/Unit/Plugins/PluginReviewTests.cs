@@ -228,7 +228,7 @@ internal sealed class PluginReviewTests : RouteFixture
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
         builder.Services.AddRoutingCore().AddAccessControl(new WebhookAuthenticator(Host.Context));
         await using var listener = builder.Build();
-        ApiApplication.MapHooks(listener, Host.Context, NullLogger.Instance);
+        ApiApplication.MapWebhooks(listener, Host.Context, NullLogger.Instance);
         await listener.StartAsync();
 
         Assert.That(Expect(403, await Host.PostAsync($"{listener.Urls.Single()}{hook["Path"]}?tag=forbidden", "")).Message, Is.EqualTo(Refused));

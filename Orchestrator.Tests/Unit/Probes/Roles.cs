@@ -18,7 +18,7 @@ internal static class Roles
             {
                 Description = node.Description with
                 {
-                    Abilities = node.Description.Abilities | AgentAbilities.RoleProbes | AgentAbilities.Pods,
+                    Capabilities = node.Description.Capabilities | AgentCapabilities.RoleProbes | AgentCapabilities.Pods,
                 },
             });
     }

@@ -15,9 +15,9 @@ public sealed class AlarmTests : IDisposable
     private readonly FakeTimeProvider _clock = new();
     private ApiHost _host = null!;
     private HookReceiver _receiver = null!;
-    private HookSender _sender = null!;
+    private WebhookSender _sender = null!;
 
-    private HookContext Context => new(_host.Store, _host.Proposer, _sender, _clock);
+    private WebhookContext Context => new(_host.Store, _host.Proposer, _sender, _clock);
 
     private string[] Received => [.. _receiver.Events.Select(one => (string)one.Json["type"]!)];
 
@@ -26,7 +26,7 @@ public sealed class AlarmTests : IDisposable
     {
         _host = await ApiHost.StartManagerAsync();
         _receiver = await HookReceiver.StartAsync();
-        _sender = new HookSender(() => [], TimeProvider.System);
+        _sender = new WebhookSender(() => [], TimeProvider.System);
     }
 
     public void Dispose() => _sender.Dispose();
@@ -43,7 +43,7 @@ public sealed class AlarmTests : IDisposable
     {
         Assert.That((await CreateAsync("--event", "problem.*")).ExitCode, Is.Zero);
         // As after a restart, only the log has the webhook.
-        var restarted = new HookContext(new StateStore(), _host.Proposer, _sender, _clock);
+        var restarted = new WebhookContext(new StateStore(), _host.Proposer, _sender, _clock);
         QuorumAlarm[] alarms =
         [
             new(restarted, _host.Group, new("m1"), _ => Task.FromResult(_host.State)),
@@ -99,11 +99,11 @@ public sealed class AlarmTests : IDisposable
         using var end = new CancellationTokenSource();
         var loop = new HeartbeatLoop(Context, NullLogger.Instance).RunAsync(end.Token);
         await _clock.UntilTimerAsync(TimeSpan.FromSeconds(10));
-        Assert.That(WebhookMapper.Write(_host.State.Hooks.Values.Single()).Problem, Is.Not.Null);
+        Assert.That(WebhookMapper.ToDto(_host.State.EventWebhooks.Values.Single()).Problem, Is.Not.Null);
         _receiver.IsDown = false;
         _clock.Advance(TimeSpan.FromSeconds(10));
         await _clock.UntilTimerAsync(TimeSpan.FromMinutes(1));
-        Assert.That(WebhookMapper.Write(_host.State.Hooks.Values.Single()).Problem, Is.Null);
+        Assert.That(WebhookMapper.ToDto(_host.State.EventWebhooks.Values.Single()).Problem, Is.Null);
         await end.CancelAsync();
         await loop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

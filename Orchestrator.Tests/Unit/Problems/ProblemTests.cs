@@ -230,7 +230,7 @@ public sealed class ProblemTests
                 "memory" => healthy.WithMemoryPressure("low"),
                 "network" => healthy with { Networking = new() { Error = "nft is missing" } },
                 "proxy" => healthy with { Networking = new() { ProxyError = "it exits" } },
-                _ => healthy with { Networking = new() { TakenPorts = ["tcp/80 nginx (812)"] } },
+                _ => healthy with { Networking = new() { PortConflicts = ["tcp/80 nginx (812)"] } },
             },
         });
         Pass(120);

@@ -28,7 +28,7 @@ public sealed class QueueCommandTests
         {
             Description = node.Description with
             {
-                Abilities = (AgentAbilities)(-1), Resources = new() { NanoCpus = 9 * ControlPlane.Core, MemoryBytes = 18L << 30 },
+                Capabilities = (AgentCapabilities)(-1), Resources = new() { NanoCpus = 9 * ControlPlane.Core, MemoryBytes = 18L << 30 },
             },
         }));
     }
@@ -58,7 +58,7 @@ public sealed class QueueCommandTests
         Assert.That(await OutAsync("-n blue service ps --no-trunc a"), Does.Contain("preempted: another queue reclaimed its fair share"));
         Assert.That((await _host.GetAsync("/metrics")).Body, Does.Contain("swarmnet_queue_waiting_tasks{queue=\"red\"} 8"));
         Assert.That(
-            _host.State.Events.ToImage().Events.Where(one => one.Type == "namespace" || one.Action == "preempt").Select(one =>
+            _host.State.Events.ToSerialized().Events.Where(one => one.Type == "namespace" || one.Action == "preempt").Select(one =>
                 $"{one.Type} {one.Action} {one.Attributes["namespace"]}: {one.Attributes.GetValueOrDefault("queue") ?? one.Attributes["reason"]}"),
             Is.EqualTo(
             [

@@ -157,7 +157,7 @@ public sealed class QueueProperties
         for (var round = 0; round < 2; round++)
         {
             var claimant = rig.AddService("owner", $"claimant{round}", 1, "cpu=1");
-            rig.Wait(QueueClaims.ReclaimDelay + QueueClaims.SearchPeriod);
+            rig.Wait(QueuePreemption.ReclaimDelay + QueuePreemption.SearchPeriod);
             Assert.That(rig.Plane.Running(claimant).Select(task => task.NodeId!.Value.Value), Is.EqualTo(["n110"]));
             rig.Plane.Scale(claimant, 0);
             rig.Settle();
@@ -195,7 +195,7 @@ public sealed class QueueProperties
     /// <summary>In some resource of the victim or its sidecars, the tasks that stay still have the guarantee, and the fair share if that was claimed.</summary>
     private static bool KeepsFloor(StateSnapshot state, ServiceTask victim)
     {
-        if (victim.Grant is { Shared.IsEmpty: false })
+        if (victim.Allocation is { Shared.IsEmpty: false })
             return true; // it goes with its target, which is checked
         var space = state.SpecOf(victim).Namespace;
         var queue = QueueReport.Of(state).Single(one => one.Name == space);

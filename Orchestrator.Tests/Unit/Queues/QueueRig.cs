@@ -45,7 +45,7 @@ internal sealed class QueueRig
     public void SetNode(string name, string settings)
     {
         if (State.Node(new NodeId(name)) is null)
-            Plane.AddNode(name, node => node with { Description = node.Description with { Abilities = (AgentAbilities)(-1), Networking = new() } });
+            Plane.AddNode(name, node => node with { Description = node.Description with { Capabilities = (AgentCapabilities)(-1), Networking = new() } });
         Plane.ChangeNode(name, node => Parse(settings).Aggregate(node, StorySettings.Apply));
     }
 
@@ -109,7 +109,7 @@ internal sealed class QueueRig
         _reconcileAt = null;
         foreach (var decision in State.ServicesWithHistory.Select(id => ServiceReconciler.Decide(Context, new ServiceId(id))))
         {
-            _reconcileAt = new[] { _reconcileAt, decision.WakeAt }.Min();
+            _reconcileAt = new[] { _reconcileAt, decision.RequeueAt }.Min();
             if (!decision.Changes.IsEmpty)
                 Plane.Apply([.. decision.Changes]);
         }
@@ -131,11 +131,11 @@ internal sealed class QueueRig
         if (!isDue)
             return;
         var decision = _scheduler.Decide(Context, "");
-        _wakeAt = decision.WakeAt;
+        _wakeAt = decision.RequeueAt;
         foreach (var part in decision.Parts)
         {
             var before = State;
-            Assert.That(Plane.Propose(part).Refusal, Is.Null);
+            Assert.That(Plane.Propose(part).Rejection, Is.Null);
             Scheduled(before, State);
         }
     }

@@ -27,7 +27,7 @@ public sealed class ClientSessionsTests
         var first = Apply(Envelope(1, "refused a"));
         var second = Apply(Envelope(1, "refused a") with { IsRetry = true });
         Assert.That(second, Is.EqualTo(first));
-        Assert.That(second!.Value.Result!.Value.Refusal, Is.EqualTo(new Refusal(RefusalKind.Missing, "refused a")));
+        Assert.That(second!.Value.Result!.Value.Rejection, Is.EqualTo(new Rejection(RefusalKind.Missing, "refused a")));
         Assert.That(_machine.Commands, Is.EqualTo(new[] { "refused a" }));
     }
 
@@ -55,7 +55,7 @@ public sealed class ClientSessionsTests
     {
         var fenced = Envelope(1, "a") with { FenceTerm = 2 };
         var refused = Apply(fenced, term: 3)!.Value.Result!.Value;
-        Assert.That(refused.Refusal, Is.EqualTo(new Refusal(RefusalKind.Stale, "leadership")));
+        Assert.That(refused.Rejection, Is.EqualTo(new Rejection(RefusalKind.Stale, "leadership")));
         Assert.That(Apply(fenced with { IsRetry = true }, term: 2)!.Value.Result, Is.EqualTo(refused));
         Assert.That(Apply(Envelope(2, "b") with { FenceTerm = 3 }, term: 3)!.Value.Result!.Value.Accepted, Is.True);
         Assert.That(_machine.Commands, Is.EqualTo(new[] { "b" }));
@@ -128,7 +128,7 @@ public sealed class ClientSessionsTests
             Assert.That(sessions.Begin(envelope, sequence).Kind, Is.EqualTo(DedupKind.New));
             sessions.End(envelope, new Applied(sequence, null));
         }
-        Assert.That(sessions.Begin(Envelope(2, ""), 6).Kind, Is.EqualTo(DedupKind.Forgotten));
+        Assert.That(sessions.Begin(Envelope(2, ""), 6).Kind, Is.EqualTo(DedupKind.Expired));
         Assert.That(sessions.Begin(Envelope(3, ""), 7).Kind, Is.EqualTo(DedupKind.Repeated));
         Assert.That(RecordSerializer.Serialize(sessions.ToSnapshot()), Has.Length.LessThan(100));
     }

@@ -25,7 +25,7 @@ public sealed class MembershipChangesTests
             await _group.UntilAsync("it has the log", () => joiner.Machine.Commands.Contains("before"));
             await _group.DriveAsync(leader.Changes.PromoteAsync(joiner.Id, default));
         }
-        Assert.That(leader.Status.Membership.Members.Count(member => member.Votes), Is.EqualTo(3));
+        Assert.That(leader.Status.Membership.Members.Count(member => member.IsVoter), Is.EqualTo(3));
         await _group.DriveAsync(leader.Changes.RemoveAsync(new MemberId(3), force: false, default));
         await _group.Members[2].StopAsync();
         await _group.ProposeAsync(_group.Members[1], "after");

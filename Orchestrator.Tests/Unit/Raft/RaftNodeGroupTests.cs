@@ -21,7 +21,7 @@ public sealed class RaftNodeGroupTests
         foreach (var member in _group.Members)
             Assert.That((await _group.ProposeAsync(member, $"from {member.Id}")).Accepted, Is.True);
         var refused = await _group.ProposeAsync(_group.Members[0], "refused one");
-        Assert.That(refused.Refusal!.Kind, Is.EqualTo(RefusalKind.Missing));
+        Assert.That(refused.Rejection!.Kind, Is.EqualTo(RefusalKind.Missing));
         await _group.AllHaveAsync("from 1", "from 2", "from 3");
     }
 
@@ -86,7 +86,7 @@ public sealed class RaftNodeGroupTests
         await _group.UntilAsync("the office is lost", () => leadership.Lost.IsCancellationRequested);
         Assert.That(old.Leadership, Is.Null);
         _group.Network.Isolate(old.Id, _group.Ids, isCut: false);
-        Assert.That((await _group.DriveAsync(late)).Refusal, Is.EqualTo(new Refusal(RefusalKind.Stale, "leadership")));
+        Assert.That((await _group.DriveAsync(late)).Rejection, Is.EqualTo(new Rejection(RefusalKind.Stale, "leadership")));
         Assert.That((await _group.DriveAsync(plain)).Accepted, Is.True);
         await _group.AllHaveAsync("in office", "not fenced");
         Assert.That(old.Machine.Commands, Has.No.Member("too late"));

@@ -44,7 +44,7 @@ public sealed class BackupFileTests
             {
                 < 8 => Is.EqualTo(BackupFault.NotABackup),
                 < 12 => Is.EqualTo(BackupFault.NewerVersion),
-                _ => Is.EqualTo(BackupFault.Changed).Or.EqualTo(BackupFault.CutShort),
+                _ => Is.EqualTo(BackupFault.Changed).Or.EqualTo(BackupFault.Truncated),
             };
             Assert.That(fault, expected, $"byte {at}");
         }
@@ -55,7 +55,7 @@ public sealed class BackupFileTests
     {
         var file = await WriteAsync(Content(BackupFrame.Size + 10));
         foreach (var length in Enumerable.Range(8, 70).Append(BackupFrame.Size).Append(file.Length - 30).Append(file.Length - 1))
-            Assert.That(await FaultAsync(file[..length]), Is.EqualTo(BackupFault.CutShort), $"{length} bytes");
+            Assert.That(await FaultAsync(file[..length]), Is.EqualTo(BackupFault.Truncated), $"{length} bytes");
         Assert.That(await FaultAsync([]), Is.EqualTo(BackupFault.NotABackup));
         Assert.That(await FaultAsync([.. file, 0]), Is.EqualTo(BackupFault.Changed));
     }

@@ -38,7 +38,7 @@ public sealed class ClusterRestoreTests
         var image = await ImageAsync();
         await RefusesAsync([0xC1], "cannot be used: cannot read BackupImage");
         await RefusesAsync(RecordSerializer.Serialize(image with { Format = 2 }), "format 2; this version supports only format 1");
-        await RefusesAsync(RecordSerializer.Serialize(image with { State = new StateImage() }), "it contains no cluster");
+        await RefusesAsync(RecordSerializer.Serialize(image with { State = new SerializedState() }), "it contains no cluster");
         var without = image.State with { Objects = [.. image.State.Objects.OfType<Cluster>().Select(cluster => cluster with { CaKey = "" })] };
         await RefusesAsync(RecordSerializer.Serialize(image with { State = without }), "cannot be used");
     }
@@ -50,7 +50,7 @@ public sealed class ClusterRestoreTests
         Assert.That(refused.Message, Does.Contain(expected));
     }
 
-    private static async Task<BackupImage> ImageAsync()
+    private static async Task<SerializedBackup> ImageAsync()
     {
         using var ca = CertificateAuthority.Create(TimeProvider.System.GetUtcNow());
         var store = new StateStore();
@@ -60,7 +60,7 @@ public sealed class ClusterRestoreTests
         };
         var manager = ApiHost.SampleNode("m1", "m1") with { Spec = new NodeSpec { Role = NodeRole.Manager } };
         await new StoreProposer(store).ProposeAsync(Transaction.Of(Change.Create(cluster), Change.Create(manager)), default);
-        return BackupImage.Of(store.Current, new DateTimeOffset(2026, 11, 20, 10, 0, 0, TimeSpan.Zero));
+        return SerializedBackup.Of(store.Current, new DateTimeOffset(2026, 11, 20, 10, 0, 0, TimeSpan.Zero));
     }
 
     private static async Task<ClusterRestore> ReadAsync(byte[] content)

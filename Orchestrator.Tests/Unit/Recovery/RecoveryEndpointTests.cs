@@ -28,10 +28,10 @@ public sealed class RecoveryEndpointTests
         Assert.That((int)response.StatusCode, Is.EqualTo(200));
         await using var file = await response.Content.ReadAsStreamAsync();
         var content = await BackupFile.ReadAsync(file, "correct horse", RestoreCommand.MaxBytes, default);
-        var state = RecordSerializer.Deserialize<BackupImage>(content).Restore();
+        var state = RecordSerializer.Deserialize<SerializedBackup>(content).Restore();
         Assert.That(state.Index, Is.EqualTo(_host.State.Index));
-        Assert.That(RecordSerializer.Serialize(StateImage.Of(state)),
-            Is.EqualTo(RecordSerializer.Serialize(StateImage.Of(_host.State))));
+        Assert.That(RecordSerializer.Serialize(SerializedState.Of(state)),
+            Is.EqualTo(RecordSerializer.Serialize(SerializedState.Of(_host.State))));
     }
 
     [Test]
@@ -40,12 +40,12 @@ public sealed class RecoveryEndpointTests
         await _host.AsManagerAsync();
         _host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");
         var refused = await _host.PostAsync("/swarmnet/v1/backup", """{"Passphrase":"correct horse"}""");
-        Assert.That((refused.Status, refused.Message), Is.EqualTo((500, NodeRefusals.NoLeader + " (why)")));
+        Assert.That((refused.Status, refused.Message), Is.EqualTo((500, NodeRoleErrors.NoLeader + " (why)")));
         using var body = new StringContent("""{"Passphrase":"correct horse"}""");
         using var response = await _host.Client.PostAsync("/swarmnet/v1/backup?consistency=stale", body);
         await using var file = await response.Content.ReadAsStreamAsync();
         var content = await BackupFile.ReadAsync(file, "correct horse", RestoreCommand.MaxBytes, default);
-        Assert.That(RecordSerializer.Deserialize<BackupImage>(content).Restore().Cluster, Is.Not.Null);
+        Assert.That(RecordSerializer.Deserialize<SerializedBackup>(content).Restore().Cluster, Is.Not.Null);
     }
 
     [Test]

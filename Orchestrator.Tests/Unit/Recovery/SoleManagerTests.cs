@@ -37,7 +37,7 @@ public sealed class SoleManagerTests
     }
 
     private void Apply(ulong index, Transaction transaction) =>
-        Assert.That(_store.Apply(index, RecordSerializer.Serialize(transaction)).Refusal, Is.Null);
+        Assert.That(_store.Apply(index, RecordSerializer.Serialize(transaction)).Rejection, Is.Null);
 
     private static Node Manager(string id) => ApiHost.SampleNode(id, id) with
     {

@@ -66,7 +66,7 @@ public sealed class ConstraintChangeTests
         Assert.That(StrandedTasks.WarningsFor(Plane.State, Plane.Running(web)).Single(), Does.Contain($"service web, so they {warning}"));
         _cluster.Run();
         Assert.That(_cluster.NodesOf(web), Is.EqualTo(nodes));
-        Assert.That(Plane.State.TasksOf(web).Values.Where(task => task.NodeId is not null).Select(task => new TaskMapper(Plane.State).Write(task).Status),
+        Assert.That(Plane.State.TasksOf(web).Values.Where(task => task.NodeId is not null).Select(task => new TaskMapper(Plane.State).ToDto(task).Status),
             Is.All.Matches<TaskStatusDto>(status => $"{status!.Err} {status.Notice}".Contains("node.labels.web==yes", StringComparison.Ordinal)));
     }
 

@@ -88,7 +88,7 @@ public sealed class DatabasePeerTests
         UpdateAll();
         _cluster.Run(rounds: 1);
         var decisions = Array.ConvertAll(_members, id => ServiceReconciler.Decide(new(State, Plane.Now, Plane.Ids), id));
-        Assert.That(decisions.Count(one => Plane.Propose(new Transaction { Changes = one.Changes }).Refusal is null), Is.EqualTo(1));
+        Assert.That(decisions.Count(one => Plane.Propose(new Transaction { Changes = one.Changes }).Rejection is null), Is.EqualTo(1));
     }
 
     [Test]
@@ -236,7 +236,7 @@ public sealed class DatabasePeerTests
     {
         var (first, second) = (Stop("data1"), Stop("data2"));
         Plane.Apply([.. first.Changes]);
-        Assert.That(Plane.Propose(new Transaction { Changes = second.Changes }).Refusal, Is.Not.Null);
+        Assert.That(Plane.Propose(new Transaction { Changes = second.Changes }).Rejection, Is.Not.Null);
         Assert.That(Stop("data2").Waiting, Does.Contain("db1 is not ready yet"));
     }
 
@@ -266,7 +266,7 @@ public sealed class DatabasePeerTests
     private LockStopResult Stop(string volume)
     {
         var hold = new VolumeLock { Table = Table.BackupRuns, Operation = volume, Reason = "held" };
-        var draft = new VolumeDraft(State, Plane.Now);
+        var draft = new VolumeChangeSet(State, Plane.Now);
         var stop = VolumeLocks.Stop(State, draft, [.. draft.CopiesOf(volume)], hold, StopCause.VolumeCopy, Plane.Now);
         return stop with { Changes = [.. draft.Changes, .. stop.Changes] };
     }

@@ -20,7 +20,7 @@ public sealed class VolumeInUseTests
         Assert.That(Assert.Throws<StorageException>(() => Remove("data"))!.Message, Does.Contain("in use by service db"));
         _cluster.Write("data", writes => writes.Reset());
         Remove("data");
-        Assert.That(_cluster.State.Volumes.Values.Single().Removal, Is.Not.Empty);
+        Assert.That(_cluster.State.Volumes.Values.Single().RemovalId, Is.Not.Empty);
     }
 
     [Test]
@@ -30,7 +30,7 @@ public sealed class VolumeInUseTests
         Assert.Throws<StorageException>(() => Remove("data", force: true));
         _cluster.Scale(db, 0);
         Remove("data", force: true);
-        Assert.That(_cluster.State.Volumes.Values.Single().Removal, Is.Not.Empty);
+        Assert.That(_cluster.State.Volumes.Values.Single().RemovalId, Is.Not.Empty);
     }
 
     [TestCase(ModeKind.Replicated, "swarmnet.autoscale", "min=0,max=1")]
@@ -75,8 +75,8 @@ public sealed class VolumeInUseTests
     {
         _cluster.Create("logs", Named("logs-{{.Node.Hostname}}"), replicas: 0);
         var volumes = new InUse(_cluster.State).Volumes;
-        Assert.That(volumes.RefusalFor(_cluster.State.Nodes["a"], "logs-a"), Does.Contain("service logs"));
-        Assert.That(volumes.RefusalFor(_cluster.State.Nodes["a"], "logs-b"), Is.Null);
+        Assert.That(volumes.RejectionFor(_cluster.State.Nodes["a"], "logs-a"), Does.Contain("service logs"));
+        Assert.That(volumes.RejectionFor(_cluster.State.Nodes["a"], "logs-b"), Is.Null);
     }
 
     [Test]
@@ -95,5 +95,5 @@ public sealed class VolumeInUseTests
         _cluster.Write(name, writes => writes.Remove(null, onlyStale: false, force: force));
 
     private string Kept() => string.Join(' ', _cluster.State.Volumes.Values
-        .Where(copy => new InUse(_cluster.State).Volumes.RefusalFor(copy) is not null).Select(copy => copy.Name));
+        .Where(copy => new InUse(_cluster.State).Volumes.RejectionFor(copy) is not null).Select(copy => copy.Name));
 }

@@ -194,7 +194,7 @@ public sealed class ExplainEndpointTests
     [Test]
     public async Task A_node_explanation_has_its_networking_status()
     {
-        await NetworksAsync(FakeNode.Id, new NodeNetworking { PublicKey = "key", TakenPorts = ["tcp/80 nginx (812)"] });
+        await NetworksAsync(FakeNode.Id, new NodeNetworking { PublicKey = "key", PortConflicts = ["tcp/80 nginx (812)"] });
         await NetworksAsync(new NodeId("node2"), new NodeNetworking { Error = "networks need nft" });
         Assert.That((await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json["Networks"]!.ToJsonString(), Is.EqualTo(
             """{"Encrypts":true,"ClosedPorts":["tcp/80 nginx (812)"]}"""));
@@ -205,7 +205,7 @@ public sealed class ExplainEndpointTests
     [Test]
     public async Task A_service_explanation_lists_nodes_where_its_published_ports_are_unreachable()
     {
-        await NetworksAsync(FakeNode.Id, new NodeNetworking { TakenPorts = ["tcp/80 nginx (812)", "tcp/8080 java (9)", "udp/80 x (1)"] });
+        await NetworksAsync(FakeNode.Id, new NodeNetworking { PortConflicts = ["tcp/80 nginx (812)", "tcp/8080 java (9)", "udp/80 x (1)"] });
         await NetworksAsync(new NodeId("node2"), new NodeNetworking { Error = "networks need nft" });
         await host.PostAsync("/services/create", Published("web", "ingress", 80));
         await host.PostAsync("/services/create", Published("own", "host", 8080));

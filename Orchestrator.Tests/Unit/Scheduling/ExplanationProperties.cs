@@ -13,7 +13,7 @@ public sealed class ExplanationProperties
     {
         var cluster = new GeneratedCluster(seed);
         foreach (var state in cluster.Decisions())
-            foreach (var waiting in WaitingTasks.Of(state).ToArray())
+            foreach (var waiting in PendingTasks.Of(state).ToArray())
                 Check(cluster, Alone(state, waiting), waiting.Revision);
     }
 
@@ -27,7 +27,7 @@ public sealed class ExplanationProperties
             while (Check(cluster, cluster.Plane.State, cluster.Plane.State.Revision(id, 1)!) is var (task, node, grant))
                 cluster.Plane.Apply(Change.Update(task with
                 {
-                    NodeId = node.Id, Grant = grant, Status = task.Status with { State = TaskState.Assigned },
+                    NodeId = node.Id, Allocation = grant, Status = task.Status with { State = TaskState.Assigned },
                 }));
             cluster.Disturb();
         }
@@ -36,13 +36,13 @@ public sealed class ExplanationProperties
     /// <returns>Null if no task is pending or the next task fits on no node.</returns>
     private static Placed? Check(GeneratedCluster cluster, StateSnapshot state, ServiceRevision revision)
     {
-        if (!state.HasUnplacedTasks)
+        if (!state.HasUnscheduledTasks)
             return null;
         var decision = new Scheduler().Decide(state, cluster.Now, seed: 1);
         var explanation = new Explainer(state, cluster.Now).Explain(revision);
         Assert.That(explanation.EligibleCount + explanation.Rejections.Sum(refusals => refusals.Nodes), Is.EqualTo(state.Nodes.Count));
         Assert.That(explanation.Best, Has.Length.EqualTo(explanation.EligibleCount));
-        var firstTask = state.UnplacedTasks.MinBy(task => task.Slot)!;
+        var firstTask = state.UnscheduledTasks.MinBy(task => task.Slot)!;
         foreach (var verdict in explanation.Best.Concat<NodeVerdict>(explanation.Rejections.SelectMany(refusals => refusals.Shown)))
             Assert.That(new Explainer(state, cluster.Now).VerdictOf(revision, verdict.Node).GetType(), Is.EqualTo(verdict.GetType()));
         foreach (var refusing in explanation.Rejections.SelectMany(refusals => refusals.Shown))
@@ -62,9 +62,9 @@ public sealed class ExplanationProperties
     }
 
     /// <summary>The state without the pending tasks of other groups.</summary>
-    private static StateSnapshot Alone(StateSnapshot state, WaitingTasks group)
+    private static StateSnapshot Alone(StateSnapshot state, PendingTasks group)
     {
-        var others = state.UnplacedTasks
+        var others = state.UnscheduledTasks
             .Where(task => task.ServiceId != group.Revision.ServiceId || task.Revision != group.Revision.Number)
             .Select(Change.Delete);
         return StateStore.After(state, new Transaction { Changes = [.. others] }, out _)!;

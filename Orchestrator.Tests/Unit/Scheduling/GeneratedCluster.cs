@@ -90,7 +90,7 @@ internal sealed class GeneratedCluster
     public ServiceId AddServiceAlone()
     {
         Plane.Settle();
-        foreach (var waiting in Plane.State.UnplacedTasks.ToArray())
+        foreach (var waiting in Plane.State.UnscheduledTasks.ToArray())
             Plane.Apply(Change.Delete(waiting));
         var id = AddService();
         Plane.Apply([.. ServiceReconciler.Decide(new ReconcileContext(Plane.State, Plane.Now, Plane.Ids), id).Changes]);
@@ -106,7 +106,7 @@ internal sealed class GeneratedCluster
             nodes.Add(node.Id.Value);
             Plane.Apply(Change.Update(task with
             {
-                NodeId = node.Id, Grant = grant, Status = task.Status with { State = TaskState.Assigned },
+                NodeId = node.Id, Allocation = grant, Status = task.Status with { State = TaskState.Assigned },
             }));
         }
         return nodes;
@@ -140,7 +140,7 @@ internal sealed class GeneratedCluster
         var spec = state.SpecOf(task);
         var wanted = spec.Template.Resources?.Reservations ?? new NodeResources();
         var used = state.TasksOn(node.Id).Values.Where(other => other.Status.State.HoldsResources() && !isGone(other))
-            .Aggregate(NodeUsage.None, (sum, other) => sum.With(state.SpecOf(other), other.Grant, +1));
+            .Aggregate(NodeAllocation.None, (sum, other) => sum.With(state.SpecOf(other), other.Allocation, +1));
         var has = node.Description.Resources;
         return node.Status.State == NodeState.Ready && node.Spec.Availability == Availability.Active
             && MayJoin(state, spec, node)
@@ -179,13 +179,13 @@ internal sealed class GeneratedCluster
     /// <summary>The shared task has less than its even share of dependents, or its service is fully placed.</summary>
     private static bool HasRoomFor(StateSnapshot state, ServiceTask task, ServiceTask shared)
     {
-        if (!state.Tasks.Values.Any(other => other.ServiceId == shared.ServiceId && state.IsUnplaced(other)))
+        if (!state.Tasks.Values.Any(other => other.ServiceId == shared.ServiceId && state.IsUnscheduled(other)))
             return true;
         var (dependents, others) = (state.Service(task.ServiceId)!.Spec.Mode.Replicas, state.Service(shared.ServiceId)!.Spec.Mode.Replicas);
         var limit = Math.Max(1, (dependents + Math.Max(others, 1) - 1) / Math.Max(others, 1));
         return (ulong)state.Tasks.Values.Count(other => other.ServiceId == task.ServiceId && other.Revision == task.Revision && other.Id != task.Id
             && IsWanted(other) && other.Eviction is null && other.Status.State.HoldsResources()
-            && other.Grant?.Shared.Any(each => each.TaskId == shared.Id) == true) < limit;
+            && other.Allocation?.Shared.Any(each => each.TaskId == shared.Id) == true) < limit;
     }
 
     private static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Running && task.Eviction is null or { IsGraceful: true };

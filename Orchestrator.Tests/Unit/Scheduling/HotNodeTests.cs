@@ -36,7 +36,7 @@ public sealed class HotNodeTests
         {
             Sample(cores);
             var decision = Decide();
-            Assert.That((decision.Parts.Length, decision.WakeAt), Is.EqualTo((0, (DateTimeOffset?)_plane.Now.AddSeconds(30))));
+            Assert.That((decision.Parts.Length, decision.RequeueAt), Is.EqualTo((0, (DateTimeOffset?)_plane.Now.AddSeconds(30))));
             _plane.Advance(TimeSpan.FromSeconds(30));
         }
         Assert.That(Decide().Parts, Has.Length.EqualTo(2));
@@ -72,9 +72,9 @@ public sealed class HotNodeTests
         _plane.Scale(service, 2);
         _plane.Converge();
         _plane.Advance(TimeSpan.FromSeconds(seconds));
-        var typical = _plane.Usage.Typical;
+        var typical = _plane.Usage.Averages;
         Sample(0.1);
-        var explainer = new Explainer(_plane.State, _plane.Now, _plane.Usage with { Typical = typical });
+        var explainer = new Explainer(_plane.State, _plane.Now, _plane.Usage with { Averages = typical });
         var verdict = (EligibleNode)explainer.VerdictOf(_plane.State.Revision(service, 1)!, _plane.State.Node(new("b"))!);
         Assert.That(verdict.Score.Load!.CpuPercent, Is.EqualTo(percent).Within(0.01));
     }
@@ -100,7 +100,7 @@ public sealed class HotNodeTests
     }
 
     private void AddNode(string name) => _plane.AddNode(
-        name, node => node with { Description = node.Description with { Abilities = AgentAbilities.UsageReports } });
+        name, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.UsageReports } });
 
     private void Sample(double cores) => _plane.Usage = UsageReports.Exact(_plane.Now, _plane.State.Nodes.Values.Select(
         node => (node.Id, UsageReports.Of(_plane.State, node.Id, _ => new(cores, 0, 0, 0), UsageRates.Zero))));

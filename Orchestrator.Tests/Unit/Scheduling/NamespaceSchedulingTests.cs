@@ -20,13 +20,13 @@ public sealed class NamespaceSchedulingTests
         _plane.Propose(new Transaction { Format = Formats.Teams });
         _plane.Apply(Change.Create(new ClusterNamespace { Name = "blue" }), Change.Create(new ClusterNamespace { Name = "red" }));
         _plane.AddNode("one", ControlPlane.WithNetworks);
-        Upgrade(AgentAbilities.Teams | AgentAbilities.Volumes);
+        Upgrade(AgentCapabilities.MultiTenancy | AgentCapabilities.Volumes);
     }
 
     [Test]
     public void An_older_node_gets_no_task_of_a_namespace()
     {
-        Upgrade(AgentAbilities.Volumes);
+        Upgrade(AgentCapabilities.Volumes);
         var (own, other) = (Add("", "web"), Add("blue", "web"));
         Assert.That(_plane.Running(own), Has.Length.EqualTo(1));
         Assert.That(_plane.Wanted(other).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
@@ -172,7 +172,7 @@ public sealed class NamespaceSchedulingTests
     public void A_downgraded_agent_does_not_start_a_task_that_it_cannot_isolate(
         string space, string label, HostRestrictions restrictions, bool isStopped)
     {
-        Upgrade(AgentAbilities.Teams | AgentAbilities.Volumes | AgentAbilities.TaskFiles);
+        Upgrade(AgentCapabilities.MultiTenancy | AgentCapabilities.Volumes | AgentCapabilities.TaskFiles);
         var id = _plane.AddService("db", 1, spec => Mounting("data")(Labelled(label, "bot")(spec)) with
         {
             Namespace = space, Restrictions = restrictions,
@@ -189,14 +189,14 @@ public sealed class NamespaceSchedulingTests
     {
         var id = _plane.AddService("web", 1, spec => spec with { Namespace = "blue" });
         _plane.Settle();
-        Upgrade(AgentAbilities.Volumes);
+        Upgrade(AgentCapabilities.Volumes);
         _plane.Report(_plane.Wanted(id).Single(), AssignmentOf(id, isOlderAgent: true).Desired);
         _plane.Converge();
         Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
     }
 
-    private void Upgrade(AgentAbilities abilities) =>
-        _plane.ChangeNode("one", node => node with { Description = node.Description with { Abilities = abilities } });
+    private void Upgrade(AgentCapabilities abilities) =>
+        _plane.ChangeNode("one", node => node with { Description = node.Description with { Capabilities = abilities } });
 
     private ServiceId Add(string space, string name, Func<ServiceSpec, ServiceSpec>? change = null)
     {

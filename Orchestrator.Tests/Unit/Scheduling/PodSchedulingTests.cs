@@ -11,8 +11,8 @@ namespace Orchestrator.Tests.Unit.Scheduling;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class PodSchedulingTests
 {
-    private const AgentAbilities Older = AgentAbilities.Teams | AgentAbilities.Volumes | AgentAbilities.TaskFiles;
-    private const AgentAbilities Current = Older | AgentAbilities.Pods;
+    private const AgentCapabilities Older = AgentCapabilities.MultiTenancy | AgentCapabilities.Volumes | AgentCapabilities.TaskFiles;
+    private const AgentCapabilities Current = Older | AgentCapabilities.Pods;
 
     private static readonly Mount Data = new() { Type = MountType.Volume, Source = "data", Target = "/data" };
 
@@ -54,7 +54,7 @@ public sealed class PodSchedulingTests
         Assert.That(_plane.Running(id), Has.Length.EqualTo(4096 * ControlPlane.MiB / peak));
         _plane.Scale(id, 0);
         _plane.Converge();
-        Assert.That(_plane.State.UsageOf(new NodeId("one")).MemoryBytes, Is.Zero);
+        Assert.That(_plane.State.AllocatedOn(new NodeId("one")).MemoryBytes, Is.Zero);
     }
 
     [Test]
@@ -83,7 +83,7 @@ public sealed class PodSchedulingTests
     [TestCase("fs-group", "5", TaskState.Running)]
     public void A_downgraded_agent_keeps_only_options_that_act_at_creation(string option, string value, TaskState desired)
     {
-        SetAbilities(Current | AgentAbilities.ProbesAndFencing);
+        SetAbilities(Current | AgentCapabilities.ProbesAndFencing);
         _plane.AddService("app", 1, spec => spec with { Labels = spec.Labels.Add($"swarmnet.{option}", value) });
         _plane.Converge();
         Assert.That(AssignmentOf(lacksPods: true).Desired, Is.EqualTo(desired));
@@ -109,7 +109,7 @@ public sealed class PodSchedulingTests
     public void A_mount_waits_for_a_process_node_that_has_volumes()
     {
         _plane.ChangeNode("one", node => node with { Description = node.Description with { Runtime = NodeDescription.ProcessRuntime } });
-        SetAbilities(AgentAbilities.Teams);
+        SetAbilities(AgentCapabilities.MultiTenancy);
         var id = _plane.AddService("app", 1, spec => spec with { Template = spec.Template.MapContainers(main => main with { Mounts = [Data] }) });
         _plane.Converge();
         Assert.That(_plane.Wanted(id).Single().Status.Error, Does.Contain("swarmnet is too old on 1 node"));
@@ -136,7 +136,7 @@ public sealed class PodSchedulingTests
         Assert.That(assignment.Template.AllMounts().Select(mount => mount.Volume!.Labels[LabelNames.VolumeId]),
             Is.EqualTo(Enumerable.Repeat(volume.Id, 3)));
 
-        _plane.AddNode("two", node => node with { Description = node.Description with { Abilities = Current } });
+        _plane.AddNode("two", node => node with { Description = node.Description with { Capabilities = Current } });
         _plane.SetNodeState("one", NodeState.Down);
         _plane.Advance(TimeSpan.FromHours(1));
         _plane.Converge();
@@ -197,9 +197,9 @@ public sealed class PodSchedulingTests
         return id;
     }
 
-    private void SetAbilities(AgentAbilities abilities) => _plane.ChangeNode("one", node => node with
+    private void SetAbilities(AgentCapabilities abilities) => _plane.ChangeNode("one", node => node with
     {
-        Description = node.Description with { Abilities = abilities, Plugins = ["Volume/local"] },
+        Description = node.Description with { Capabilities = abilities, Plugins = ["Volume/local"] },
     });
 
     private Assignment AssignmentOf(bool lacksPods = false) => AssignmentDiff

@@ -37,7 +37,7 @@ public sealed class PreemptionProperties
         {
             cluster.Plane.Converge();
             var state = cluster.Plane.State;
-            foreach (var waiting in state.UnplacedTasks.Where(task => Priority.Of(state, task).MayPreempt))
+            foreach (var waiting in state.UnscheduledTasks.Where(task => Priority.Of(state, task).MayPreempt))
                 Assert.That(state.Nodes.Values.Where(node => GeneratedCluster.Fits(
                     state, waiting, node, other => CanEvict(state, other, waiting))), Is.Empty, waiting.Status.Error);
         }
@@ -68,7 +68,7 @@ public sealed class PreemptionProperties
     private static bool CanEvict(StateSnapshot state, ServiceTask task, ServiceTask waiting) =>
         LevelOf(state, task) < LevelOf(state, waiting) && !Needs(state, state.SpecOf(waiting), state.SpecOf(task).Name, 0)
         && state.Tasks.Values.Where(other => other.Status.State.HoldsResources()
-            && other.Grant?.Shared.Any(shared => shared.TaskId == task.Id) == true).All(other => CanEvict(state, other, waiting));
+            && other.Allocation?.Shared.Any(shared => shared.TaskId == task.Id) == true).All(other => CanEvict(state, other, waiting));
 
     private static bool Needs(StateSnapshot state, ServiceSpec spec, string name, int depth) =>
         spec.Labels.TryGetValue(ServiceOptions.NetworkFrom.Label, out var shared) && depth < 20

@@ -64,7 +64,7 @@ public sealed class RebalancerTests
             var counts = plane.State.Nodes.Keys.Select(node => plane.Running(id).Count(task => task.NodeId!.Value.Value == node)).ToArray();
             Assert.That(counts.Max() - counts.Min(), Is.LessThanOrEqualTo(1));
         }
-        var totals = plane.State.Nodes.Values.Select(node => plane.State.UsageOf(node.Id).Tasks).ToArray();
+        var totals = plane.State.Nodes.Values.Select(node => plane.State.AllocatedOn(node.Id).Tasks).ToArray();
         Assert.That(totals.Max() - totals.Min(), Is.LessThanOrEqualTo(1));
     }
 

@@ -22,12 +22,12 @@ public sealed class RebalancingControllerTests
         plane.Converge();
         plane.Advance(TimeSpan.FromHours(1));
         plane.AddNode("b");
-        Assert.That(Decide().WakeAt, Is.EqualTo(plane.Now + Settling));
+        Assert.That(Decide().RequeueAt, Is.EqualTo(plane.Now + Settling));
         plane.Advance(TimeSpan.FromSeconds(29));
         plane.AddNode("c");
         plane.Advance(TimeSpan.FromSeconds(29));
         var early = Decide();
-        Assert.That((early.Parts.Length, early.WakeAt), Is.EqualTo((0, (DateTimeOffset?)plane.Now.AddSeconds(1))));
+        Assert.That((early.Parts.Length, early.RequeueAt), Is.EqualTo((0, (DateTimeOffset?)plane.Now.AddSeconds(1))));
         plane.Advance(TimeSpan.FromSeconds(1));
         Assert.That(Decide().Parts, Has.Length.EqualTo(1));
     }
@@ -50,7 +50,7 @@ public sealed class RebalancingControllerTests
         plane.Converge();
         Assert.That((On(web, "a"), On(web, "b")), Is.EqualTo((10, 10)));
         var last = Decide();
-        Assert.That((last.Parts.Length, last.WakeAt), Is.EqualTo((0, (DateTimeOffset?)null)));
+        Assert.That((last.Parts.Length, last.RequeueAt), Is.EqualTo((0, (DateTimeOffset?)null)));
     }
 
     [Test]
@@ -76,7 +76,7 @@ public sealed class RebalancingControllerTests
         plane.AddNode("b");
         plane.Advance(Settling);
         var decision = Decide();
-        Assert.That((decision.Parts.Length, decision.WakeAt), Is.EqualTo((0, (DateTimeOffset?)null)));
+        Assert.That((decision.Parts.Length, decision.RequeueAt), Is.EqualTo((0, (DateTimeOffset?)null)));
     }
 
     [Test]
@@ -86,7 +86,7 @@ public sealed class RebalancingControllerTests
         plane.AddNode("b");
         plane.Advance(Settling);
         plane.Settle();
-        Assert.That(Decide().WakeAt, Is.EqualTo(plane.Now + Settling));
+        Assert.That(Decide().RequeueAt, Is.EqualTo(plane.Now + Settling));
     }
 
     [Test]
@@ -108,7 +108,7 @@ public sealed class RebalancingControllerTests
         plane.Advance(Settling);
         var decision = Decide();
         plane.Scale(web, 5);
-        Assert.That(plane.Propose(decision.Parts.Single()).Refusal!.Kind, Is.EqualTo(RefusalKind.Stale));
+        Assert.That(plane.Propose(decision.Parts.Single()).Rejection!.Kind, Is.EqualTo(RefusalKind.Stale));
     }
 
     [Test]
@@ -141,7 +141,7 @@ public sealed class RebalancingControllerTests
     private void Commit(ControllerDecision decision)
     {
         foreach (var part in decision.Parts)
-            Assert.That(plane.Propose(part).Refusal, Is.Null);
+            Assert.That(plane.Propose(part).Rejection, Is.Null);
     }
 
     private int Moving(ServiceId id) => plane.Wanted(id).Count(task => task.Eviction is not null);

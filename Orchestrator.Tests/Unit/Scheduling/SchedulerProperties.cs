@@ -15,13 +15,13 @@ public sealed class SchedulerProperties
         {
             foreach (var node in state.Nodes.Values)
             {
-                var usage = state.UsageOf(node.Id);
+                var usage = state.AllocatedOn(node.Id);
                 var capacity = node.Description.Resources;
                 Assert.That(usage.NanoCpus, Is.LessThanOrEqualTo(capacity.NanoCpus));
                 Assert.That(usage.MemoryBytes, Is.LessThanOrEqualTo(capacity.MemoryBytes));
                 Assert.That(usage.Ports.Values, Has.All.EqualTo(1));
             }
-            foreach (var waiting in state.UnplacedTasks)
+            foreach (var waiting in state.UnscheduledTasks)
                 Assert.That(state.Nodes.Values.Where(node => GeneratedCluster.Fits(state, waiting, node)), Is.Empty,
                     () => $"{waiting.ServiceId} waits: {waiting.Status.Error}");
             foreach (var task in state.Tasks.Values.Where(task => task.NodeId is not null && cluster.IsNew(task)))
@@ -91,7 +91,7 @@ public sealed class SchedulerProperties
         foreach (var label in new[] { "zone", "rack" })
         {
             var counts = plane.State.Nodes.Values.GroupBy(node => node.Spec.Labels[label])
-                .Select(nodes => nodes.Sum(node => plane.State.UsageOf(node.Id).Tasks)).ToArray();
+                .Select(nodes => nodes.Sum(node => plane.State.AllocatedOn(node.Id).Tasks)).ToArray();
             Assert.That(counts.Max() - counts.Min(), Is.LessThanOrEqualTo(1), label);
         }
         Assert.That(plane.Wanted(id).Count(task => task.NodeId is null), Is.Zero);
@@ -121,8 +121,8 @@ public sealed class SchedulerProperties
             sizes.AddRange(Enumerable.Repeat(size, replicas));
         }
         plane.Settle();
-        Assert.That(plane.State.HasUnplacedTasks, Is.False);
-        Assert.That(plane.State.UsageByNode.Count, Is.LessThanOrEqualTo(FirstFitDecreasing(sizes, 4096 * ControlPlane.MiB)));
+        Assert.That(plane.State.HasUnscheduledTasks, Is.False);
+        Assert.That(plane.State.AllocatedByNode.Count, Is.LessThanOrEqualTo(FirstFitDecreasing(sizes, 4096 * ControlPlane.MiB)));
     }
 
     [Test]

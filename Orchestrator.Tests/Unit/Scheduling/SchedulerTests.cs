@@ -16,7 +16,7 @@ public sealed class SchedulerTests
             cluster.AddNode(name);
         cluster.AddService("web", replicas);
         cluster.Settle();
-        var counts = cluster.State.Nodes.Values.Select(node => cluster.State.UsageOf(node.Id).Tasks).ToArray();
+        var counts = cluster.State.Nodes.Values.Select(node => cluster.State.AllocatedOn(node.Id).Tasks).ToArray();
         Assert.That(counts.Sum(), Is.EqualTo(replicas));
         Assert.That(counts.Max() - counts.Min(), Is.LessThanOrEqualTo(1));
     }
@@ -27,7 +27,7 @@ public sealed class SchedulerTests
         plane.AddNode("a");
         var id = plane.AddService("web", 5, spec => WithReservation(spec, memory: 1024 * ControlPlane.MiB));
         plane.Settle();
-        Assert.That(plane.State.UsageOf(new NodeId("a")).MemoryBytes, Is.EqualTo(4096 * ControlPlane.MiB));
+        Assert.That(plane.State.AllocatedOn(new NodeId("a")).MemoryBytes, Is.EqualTo(4096 * ControlPlane.MiB));
         var waiting = plane.Wanted(id).Single(task => task.NodeId is null);
         Assert.That(waiting.Status.Error, Does.StartWith("no suitable node (insufficient resources on 1 node); retried when a "));
     }
@@ -155,7 +155,7 @@ public sealed class SchedulerTests
         plane.AddNode("a");
         var id = plane.AddService("web", 3, spec => WithPlacement(spec, new Placement { MaxReplicasPerNode = 2 }));
         plane.Settle();
-        Assert.That(plane.State.UsageOf(new NodeId("a")).Tasks, Is.EqualTo(2));
+        Assert.That(plane.State.AllocatedOn(new NodeId("a")).Tasks, Is.EqualTo(2));
         Assert.That(plane.Wanted(id).Single(task => task.NodeId is null).Status.Error, Does.Contain("max replicas per node"));
     }
 
@@ -169,7 +169,7 @@ public sealed class SchedulerTests
             Labels = StringMap.Empty.Add("swarmnet.strategy", "binpack"),
         });
         plane.Settle();
-        Assert.That(plane.State.Nodes.Values.Select(node => plane.State.UsageOf(node.Id).Tasks), Is.EquivalentTo(new[] { 4, 0, 0 }));
+        Assert.That(plane.State.Nodes.Values.Select(node => plane.State.AllocatedOn(node.Id).Tasks), Is.EquivalentTo(new[] { 4, 0, 0 }));
     }
 
     [Test]
@@ -180,8 +180,8 @@ public sealed class SchedulerTests
         plane.ChangeNode("c", node => node with { Spec = node.Spec with { Availability = Availability.Pause } });
         plane.AddService("web", 100, spec => spec with { Labels = StringMap.Empty.Add("swarmnet.strategy", "random") });
         plane.Settle();
-        Assert.That(plane.State.UsageOf(new NodeId("a")).Tasks, Is.InRange(25, 75));
-        Assert.That(plane.State.UsageOf(new NodeId("c")).Tasks, Is.Zero);
+        Assert.That(plane.State.AllocatedOn(new NodeId("a")).Tasks, Is.InRange(25, 75));
+        Assert.That(plane.State.AllocatedOn(new NodeId("c")).Tasks, Is.Zero);
     }
 
     [Test]

@@ -26,7 +26,7 @@ public sealed class SchedulingControllerTests
             },
         });
         plane.Converge();
-        Assert.That(plane.State.UnplacedTasks.Count(), Is.EqualTo(1));
+        Assert.That(plane.State.UnscheduledTasks.Count(), Is.EqualTo(1));
     }
 
     [Test]
@@ -50,7 +50,7 @@ public sealed class SchedulingControllerTests
     public void A_new_task_triggers_scheduling() => Assert.That(
         Triggers(() =>
         {
-            var waiting = plane.State.UnplacedTasks.First();
+            var waiting = plane.State.UnscheduledTasks.First();
             plane.Apply(Change.Create(waiting with { Id = new TaskId("new"), Meta = new ObjectMeta() }));
         }),
         Is.True);
@@ -100,7 +100,7 @@ public sealed class SchedulingControllerTests
         foreach (var part in decision.Parts)
             plane.Propose(part);
         foreach (var part in controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "pending").Parts)
-            Assert.That(plane.Propose(part).Refusal, Is.Null);
+            Assert.That(plane.Propose(part).Rejection, Is.Null);
         Assert.That(plane.Wanted(ids[1]).Single().NodeId, Is.Not.Null);
     }
 
@@ -109,8 +109,8 @@ public sealed class SchedulingControllerTests
     {
         var controller = new SchedulingController();
         foreach (var part in controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "pending").Parts)
-            Assert.That(plane.Propose(part).Refusal, Is.Null);
-        Assert.That(plane.State.HasUnplacedTasks);
+            Assert.That(plane.Propose(part).Rejection, Is.Null);
+        Assert.That(plane.State.HasUnscheduledTasks);
         Assert.That(controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "pending").Parts, Is.Empty);
     }
 
@@ -133,7 +133,7 @@ public sealed class SchedulingControllerTests
     {
         var context = new ReconcileContext(plane.State, plane.Now, plane.Ids);
         foreach (var part in new SchedulingController().Decide(context, "pending").Parts)
-            Assert.That(plane.Propose(part).Refusal, Is.Null);
+            Assert.That(plane.Propose(part).Rejection, Is.Null);
     }
 
     private bool Triggers(Action change)

@@ -17,14 +17,14 @@ public sealed class SchedulingEventProperties
         {
             driver.Drive();
             var state = cluster.Plane.State;
-            foreach (var waiting in state.UnplacedTasks)
+            foreach (var waiting in state.UnscheduledTasks)
             {
                 Assert.That(state.Nodes.Values.Where(node => GeneratedCluster.Fits(state, waiting, node)), Is.Empty,
                     () => $"{waiting.ServiceId} waits: {waiting.Status.Error}");
                 Assert.That(waiting.Status.Error, Is.Not.Empty, "it says why it waits");
             }
             foreach (var task in state.DependentTasks.Values.SelectMany(dependents => dependents.Values).Where(task => task.Desired <= TaskState.Running && task.Eviction is null))
-                Assert.That(task.Grant!.Shared.Select(shared => state.Task(shared.TaskId)), Has.All.Matches<ServiceTask?>(
+                Assert.That(task.Allocation!.Shared.Select(shared => state.Task(shared.TaskId)), Has.All.Matches<ServiceTask?>(
                     other => other is { Desired: <= TaskState.Running } && other.NodeId == task.NodeId && other.Status.State.HoldsResources()),
                     () => $"{task.ServiceId} shares what is not there");
             cluster.Disturb();
@@ -61,7 +61,7 @@ public sealed class SchedulingEventProperties
         private void Commit(ControllerDecision decision)
         {
             foreach (var part in decision.Parts)
-                Assert.That(cluster.Plane.Propose(part).Refusal, Is.Null);
+                Assert.That(cluster.Plane.Propose(part).Rejection, Is.Null);
         }
 
         private (StateChange Change, StateSnapshot Before) NextChange()

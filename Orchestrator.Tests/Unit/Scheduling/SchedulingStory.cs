@@ -115,11 +115,11 @@ internal sealed class SchedulingStory
 
     private void PrintGrants(ServiceId id)
     {
-        foreach (var task in _plane.Wanted(id).Where(task => task.Grant is not null))
+        foreach (var task in _plane.Wanted(id).Where(task => task.Allocation is not null))
         {
-            var units = task.Grant!.Generic.Select(unit => $"{unit.Kind}={(unit.Unit.Length > 0 ? unit.Unit : $"{unit.Count}")}");
-            var ports = task.Grant.Ports.Select(port => $"port={port.Published}");
-            var shared = task.Grant.Shared.Select(each => $"with={each.Service}.{_plane.State.Task(each.TaskId)?.Slot}");
+            var units = task.Allocation!.Generic.Select(unit => $"{unit.Kind}={(unit.Unit.Length > 0 ? unit.Unit : $"{unit.Count}")}");
+            var ports = task.Allocation.Ports.Select(port => $"port={port.Published}");
+            var shared = task.Allocation.Shared.Select(each => $"with={each.Service}.{_plane.State.Task(each.TaskId)?.Slot}");
             _output.Append($"  {task.Slot} on {task.NodeId}: {string.Join(' ', [.. units, .. ports, .. shared])}\n");
         }
     }
@@ -157,7 +157,7 @@ internal sealed class SchedulingStory
         var decided = new SchedulingController().Decide(new ReconcileContext(_plane.State, _plane.Now, _plane.Ids), "pending");
         ChangeNode(name, settings);
         foreach (var part in decided.Parts)
-            _output.Append(_plane.Propose(part).Refusal is { } refusal
+            _output.Append(_plane.Propose(part).Rejection is { } refusal
                 ? $"  not written: {refusal.Subject} is another than it was\n"
                 : "  written\n");
     }
@@ -237,7 +237,7 @@ internal sealed class SchedulingStory
     {
         foreach (var node in _plane.State.Nodes.Values)
         {
-            var usage = _plane.State.UsageOf(node.Id);
+            var usage = _plane.State.AllocatedOn(node.Id);
             _output.Append($"  {node.Id}: {usage.Tasks} tasks, {usage.NanoCpus / (double)ControlPlane.Core} cpus, "
                 + $"{usage.MemoryBytes / ControlPlane.MiB} MiB\n");
         }

@@ -7,25 +7,25 @@ public sealed class SecurityFiltersTests
     [SetUp]
     public void SetUp() => _plane = new ControlPlane();
 
-    [TestCase("swarmnet.privileged", "true", AgentAbilities.AllowsPrivileged, "privileged not allowed on 1 node")]
-    [TestCase("swarmnet.devices", "/dev/fuse", AgentAbilities.AllowsDevices, "devices not allowed on 1 node")]
-    [TestCase("swarmnet.pid", "host", AgentAbilities.AllowsHostPid, "host-pid not allowed on 1 node")]
-    [TestCase("swarmnet.service-account", "bot", AgentAbilities.TaskFiles, "not supported on 1 node")]
-    public void A_task_waits_until_a_node_allows_its_host_access(string label, string value, AgentAbilities ability, string reason)
+    [TestCase("swarmnet.privileged", "true", AgentCapabilities.AllowsPrivileged, "privileged not allowed on 1 node")]
+    [TestCase("swarmnet.devices", "/dev/fuse", AgentCapabilities.AllowsDevices, "devices not allowed on 1 node")]
+    [TestCase("swarmnet.pid", "host", AgentCapabilities.AllowsHostPid, "host-pid not allowed on 1 node")]
+    [TestCase("swarmnet.service-account", "bot", AgentCapabilities.TaskFiles, "not supported on 1 node")]
+    public void A_task_waits_until_a_node_allows_its_host_access(string label, string value, AgentCapabilities ability, string reason)
     {
-        AddNode("old", AgentAbilities.None);
-        AddNode("new", AgentAbilities.Teams);
+        AddNode("old", AgentCapabilities.None);
+        AddNode("new", AgentCapabilities.MultiTenancy);
         var service = _plane.AddService("app", 1, spec => spec with { Labels = StringMap.Empty.Add(label, value) });
         Assert.That(TasksOf(service).Single().Status.Error, Does.Contain(reason).And.Contain("too old on 1 node"));
 
-        _plane.ChangeNode("new", node => node with { Description = node.Description with { Abilities = AgentAbilities.Teams | ability } });
+        _plane.ChangeNode("new", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.MultiTenancy | ability } });
         Assert.That(TasksOf(service).Single().NodeId, Is.EqualTo(new NodeId("new")));
     }
 
     [Test]
     public void Older_agents_get_no_profiles_and_no_restricted_services([Values] bool hasProfile)
     {
-        AddNode("old", AgentAbilities.Volumes);
+        AddNode("old", AgentCapabilities.Volumes);
         var container = new ContainerSpec { Image = "app", Profiles = hasProfile ? new() { Seccomp = SeccompMode.Default } : null };
         var service = _plane.AddService("app", 1, spec => spec with
         {
@@ -38,13 +38,13 @@ public sealed class SecurityFiltersTests
     [Test]
     public void A_restricted_service_is_never_placed_on_a_process_node()
     {
-        AddNode("bare", AgentAbilities.Teams, "process");
+        AddNode("bare", AgentCapabilities.MultiTenancy, "process");
         var free = _plane.AddService("free", 1);
         var restricted = _plane.AddService("restricted", 1, spec => spec with { Restrictions = HostRestrictions.NoProcessRuntime });
         Assert.That(TasksOf(free).Single().NodeId, Is.Not.Null);
         Assert.That(TasksOf(restricted).Single().Status.Error, Does.Contain("no permission for the process runtime on 1 node"));
 
-        AddNode("engine", AgentAbilities.Teams);
+        AddNode("engine", AgentCapabilities.MultiTenancy);
         _plane.UpdateService(free, spec => spec with { Restrictions = HostRestrictions.NoProcessRuntime, Mode = new() { Replicas = 4 } });
         var global = _plane.AddService("global", 0, spec => spec with
         {
@@ -54,8 +54,8 @@ public sealed class SecurityFiltersTests
         Assert.That(TasksOf(global).Concat(TasksOf(restricted)).Select(task => task.NodeId?.Value), Is.All.EqualTo("engine"));
     }
 
-    private void AddNode(string name, AgentAbilities abilities, string runtime = "docker") =>
-        _plane.AddNode(name, node => node with { Description = node.Description with { Abilities = abilities, Runtime = runtime } });
+    private void AddNode(string name, AgentCapabilities abilities, string runtime = "docker") =>
+        _plane.AddNode(name, node => node with { Description = node.Description with { Capabilities = abilities, Runtime = runtime } });
 
     private ServiceTask[] TasksOf(ServiceId service)
     {

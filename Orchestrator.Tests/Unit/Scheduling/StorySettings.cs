@@ -55,7 +55,7 @@ internal static class StorySettings
                 var error => new NodeNetworking { Error = error },
             },
         }),
-        "abilities" => With(node, info => info with { Abilities = Enum.Parse<AgentAbilities>(setting.Value) }),
+        "abilities" => With(node, info => info with { Capabilities = Enum.Parse<AgentCapabilities>(setting.Value) }),
         "images" => With(node, info => info with { Images = [.. setting.Value.Split(',')] }),
         "ip" => node with { Status = node.Status with { Address = setting.Value } },
         ['l', 'a', 'b', 'e', 'l', '.', .. var name] =>

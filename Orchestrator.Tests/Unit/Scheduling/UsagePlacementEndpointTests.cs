@@ -75,7 +75,7 @@ public sealed class UsagePlacementEndpointTests
         [
             (FakeNode.Id, new UsageReport { Host = new(1.5, 1 << 30, 0, 0) }),
             (new NodeId("node2"), new UsageReport { Host = new(0.2, 2L << 30, 25e6, 0) }),
-        ]) with { Typical = new Dictionary<ServiceId, UsageRates> { [web.Id] = new(0.5, 64 << 20, 2048, 0) } };
+        ]) with { Averages = new Dictionary<ServiceId, UsageRates> { [web.Id] = new(0.5, 64 << 20, 2048, 0) } };
         Assert.That((await RunAsync(host, "explain service web")).Out, Is.EqualTo("""
             Service web: no pending tasks; an additional task: would go to worker2
 

@@ -43,7 +43,7 @@ public sealed class UsagePlacementProperties
                 Assert.That(GeneratedCluster.Fits(plane.State, task, node));
                 plane.Apply(Change.Update(task with
                 {
-                    NodeId = node.Id, Grant = grant, Status = task.Status with { State = TaskState.Assigned },
+                    NodeId = node.Id, Allocation = grant, Status = task.Status with { State = TaskState.Assigned },
                 }));
             }
             cluster.Disturb();
@@ -56,7 +56,7 @@ public sealed class UsagePlacementProperties
         var (cluster, scheduler) = (new GeneratedCluster(seed), new Scheduler());
         foreach (var state in cluster.Decisions())
             Assert.That(
-                Nodes(scheduler.Decide(state, cluster.Now, 1, usage: new UsageSnapshot { Nodes = null!, Typical = null! })),
+                Nodes(scheduler.Decide(state, cluster.Now, 1, usage: new UsageSnapshot { Nodes = null!, Averages = null! })),
                 Is.EqualTo(Nodes(new Scheduler().Decide(state, cluster.Now, 1))));
     }
 
@@ -90,7 +90,7 @@ public sealed class UsagePlacementProperties
         double first, double second, double expected)
     {
         var typical = new Dictionary<ServiceId, UsageRates> { [new("a")] = new(first, 0, 0, 0), [new("b")] = new(second, 0, 0, 0) };
-        var demands = new TaskDemands(typical, new(32 * LoadVector.Core, 0, 0, 0));
+        var demands = new UsageEstimator(typical, new(32 * LoadVector.Core, 0, 0, 0));
         Assert.That(demands.Assumed(reserved: null).Cpu, Is.EqualTo(expected * LoadVector.Core).Within(1));
     }
 
@@ -132,7 +132,7 @@ public sealed class UsagePlacementProperties
                 continue;
             foreach (var part in controller.Decide(new(plane.State, plane.Now, plane.Ids) { Usage = plane.Usage }, "all").Parts)
             {
-                Assert.That(plane.Propose(part).Refusal, Is.Null);
+                Assert.That(plane.Propose(part).Rejection, Is.Null);
                 left.UnionWith(part.Changes.Select(change => change.Value).OfType<ServiceTask>().Select(task => (plane.State.NameOf(task), task.NodeId)));
                 plane.Converge();
             }
@@ -166,7 +166,7 @@ public sealed class UsagePlacementProperties
         UsageRates Any() => new(Math.Pow(random.NextDouble(), 3), random.Next(400) * ControlPlane.MiB, random.Next(10_000_000), 0);
         var next = UsageReports.Exact(plane.Now, plane.State.Nodes.Values.Where(_ => random.Next(4) > 0)
             .Select(node => (node.Id, UsageReports.Of(plane.State, node.Id, _ => Any(), Any()))));
-        return plane.Usage = random.Next(2) == 0 ? next : next with { Typical = plane.Usage.Typical };
+        return plane.Usage = random.Next(2) == 0 ? next : next with { Averages = plane.Usage.Averages };
     }
 
     private static string[] Nodes(SchedulingDecision decision) => [.. decision.Placed.Select(placed => $"{placed.Task.Id} {placed.Node.Id}")];

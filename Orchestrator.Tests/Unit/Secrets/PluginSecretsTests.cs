@@ -23,7 +23,7 @@ public sealed class PluginSecretsTests
     public void A_task_waits_for_its_own_value_which_a_template_can_include()
     {
         var (store, conf) = (Start(), Db with { Id = new FileId("conf"), Name = "conf", Target = "conf" });
-        store.Apply(new TaskFileSet { Put = [new() { Id = conf.Id, Data = """pw={{secret "db"}}"""u8.ToArray(), IsTemplate = true }] });
+        store.Apply(new SecretOrConfigSet { Put = [new() { Id = conf.Id, Data = """pw={{secret "db"}}"""u8.ToArray(), IsTemplate = true }] });
         var container = new ContainerSpec { Image = "app", Secrets = [Db], Configs = [conf] };
         store.Apply(Value("other") with { TaskId = Assignments.Id(2) });
         store.Apply(Value("") with { Error = "sealed" });
@@ -54,7 +54,7 @@ public sealed class PluginSecretsTests
     private TaskFileStore Start()
     {
         var store = new TaskFileStore(Path.Combine(_memory.FullName, "files"));
-        store.Apply(new TaskFileSet { Put = [new() { Id = Db.Id, Driver = "vault" }] });
+        store.Apply(new SecretOrConfigSet { Put = [new() { Id = Db.Id, Driver = "vault" }] });
         return store;
     }
 }

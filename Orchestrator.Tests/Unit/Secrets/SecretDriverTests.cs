@@ -115,13 +115,13 @@ internal sealed class SecretDriverTests : RouteFixture
     public async Task Tasks_are_placed_only_on_agents_that_know_drivers()
     {
         await SucceedAsync("secret create -d vault db");
-        Assert.That(await PlanAsync(AgentAbilities.TaskFiles), Does.Contain("too old"));
-        Assert.That(await PlanAsync(AgentAbilities.TaskFiles | AgentAbilities.SecretDrivers), Does.Not.Contain("too old").And.Contain("manager1"));
+        Assert.That(await PlanAsync(AgentCapabilities.TaskFiles), Does.Contain("too old"));
+        Assert.That(await PlanAsync(AgentCapabilities.TaskFiles | AgentCapabilities.SecretDrivers), Does.Not.Contain("too old").And.Contain("manager1"));
 
-        async Task<string> PlanAsync(AgentAbilities abilities)
+        async Task<string> PlanAsync(AgentCapabilities abilities)
         {
             var node = Host.State.Node(FakeNode.Id)!;
-            await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Abilities = abilities } }));
+            await Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = abilities } }));
             return (await RunAsync(Create("web", "--dry-run --secret db"))).Out;
         }
     }

@@ -79,7 +79,7 @@ public sealed class TaskFileStoreTests
         Send("db", "x");
         Assert.That(_store.ReceivedIds, Is.EqualTo(new[] { new FileId("db") }));
         _store.Prepare(container, Task);
-        _store.Apply(new TaskFileSet { Removed = [new FileId("db")] });
+        _store.Apply(new SecretOrConfigSet { Removed = [new FileId("db")] });
         Assert.That(_store.ReceivedIds, Is.Empty);
         Assert.That(_store.Prepare(container, Task)!.Files.Select(file => System.IO.File.ReadAllText(file.Path)),
             Is.EqualTo(new[] { "x" }), "its own task keeps it, also for another daemon");
@@ -112,9 +112,9 @@ public sealed class TaskFileStoreTests
             Throws.TypeOf<RuntimeException>().With.Message.Contains("mount a tmpfs at /run"));
     }
 
-    private void Send(string id, string text, bool isTemplate = false) => _store.Apply(new TaskFileSet
+    private void Send(string id, string text, bool isTemplate = false) => _store.Apply(new SecretOrConfigSet
     {
-        Put = [new TaskFileContent { Id = new FileId(id), Data = Encoding.UTF8.GetBytes(text), IsTemplate = isTemplate }],
+        Put = [new SecretOrConfigContent { Id = new FileId(id), Data = Encoding.UTF8.GetBytes(text), IsTemplate = isTemplate }],
     });
 
     private static FileReference File(string id, string target, uint mode = 0x124) =>

@@ -81,7 +81,7 @@ public sealed class CaRotationsTests
     }
 
     [TestCase(1)]
-    [TestCase(CaRotations.KeptSuccessions)]
+    [TestCase(CaRotations.KeptCrossSignatures)]
     public void A_node_that_missed_rotations_gets_its_key_signed_by_the_new_CA(int rotations)
     {
         using var node = _pki.Manager();
@@ -117,9 +117,9 @@ public sealed class CaRotationsTests
         using var other = CaRotations.SelfIssue(_cluster, node.Peer, Now);
         using var expired = _pki.Worker(Now.AddDays(-91));
         var cluster = Rotate(_cluster);
-        Assert.Throws<RefusedException>(() => Respond(other, cluster, Row(node)));
-        Assert.Throws<RefusedException>(() => Respond(node, cluster, null));
-        Assert.That(Assert.Throws<RefusedException>(() => Respond(expired, cluster, Row(expired)))!.Message, Does.Contain("has expired"));
+        Assert.Throws<RejectedException>(() => Respond(other, cluster, Row(node)));
+        Assert.Throws<RejectedException>(() => Respond(node, cluster, null));
+        Assert.That(Assert.Throws<RejectedException>(() => Respond(expired, cluster, Row(expired)))!.Message, Does.Contain("has expired"));
     }
 
     [Test]

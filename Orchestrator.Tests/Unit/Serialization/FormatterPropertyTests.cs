@@ -93,7 +93,7 @@ public sealed class FormatterPropertyTests
     [ForAll(Replay = SeededProperties.Replay)]
     public void Unions(ulong number)
     {
-        AssertRoundTrips<ManagerMessage>(new StatusReceipt { Number = number });
+        AssertRoundTrips<ManagerMessage>(new StatusAck { Number = number });
         AssertRoundTrips<ManagerMessage>(new NodeRemoved());
         AssertRoundTrips<AgentMessage>(new AgentHeartbeat());
     }

@@ -32,12 +32,12 @@ public sealed class PipeFrameTests
     private static ReadOnlyMemory<byte> TwoFrames()
     {
         var batch = new FrameBatch();
-        batch.Add(new NetworkReceipt { Number = 1 });
-        batch.Add(new NetworkReceipt { Number = 2 });
+        batch.Add(new NetworkAck { Number = 1 });
+        batch.Add(new NetworkAck { Number = 2 });
         return batch.Written;
     }
 
     private static async Task<ulong?> ReadAsync(Pipe pipe, int maxBytes = 100) =>
-        (await FrameStream.ReadFrameAsync<NetworkReceipt>(
+        (await FrameStream.ReadFrameAsync<NetworkAck>(
             pipe.Reader, await pipe.Reader.ReadAsync(), maxBytes, CancellationToken.None))?.Number;
 }

@@ -41,7 +41,7 @@ public sealed class ServiceNameCommandTests
         Assert.That((await SucceedAsync("service-name inspect --pretty shop")).Out, Does.Contain("shop.default.svc.cluster.local"));
 
         await SucceedAsync("service-name update shop --headless");
-        Assert.That(_host.State.Claims.Keys, Does.Not.Contain(Claim.Address(address.Network, address.Address)));
+        Assert.That(_host.State.IndexEntries.Keys, Does.Not.Contain(IndexKey.Address(address.Network, address.Address)));
         await SucceedAsync("service-name update shop --headless=false");
         Assert.That(Shop!.Address, Is.Not.Null);
     }
@@ -101,11 +101,11 @@ public sealed class ServiceNameCommandTests
         var node = _host.State.Node(FakeNode.Id)!;
         await _host.ApplyAsync(Change.Update(node with
         {
-            Description = node.Description with { Networking = new NodeNetworking(), Abilities = AgentAbilities.Gateway },
+            Description = node.Description with { Networking = new NodeNetworking(), Capabilities = AgentCapabilities.Gateway },
         }));
         Assert.That((await RunAsync("service-name create other --network back")).Error, Does.Contain("runs an older version"));
         Assert.That((await SucceedAsync("service-name update shop --port-add 80")).Error, Does.Contain("do not resolve the name"));
-        Assert.That(ServiceNameNeeds.Of(_host.State, [_host.State.NetworkNamed("back")!]), Is.EqualTo(AgentAbilities.ServiceNames));
+        Assert.That(ServiceNameRequirements.Of(_host.State, [_host.State.NetworkNamed("back")!]), Is.EqualTo(AgentCapabilities.ServiceNames));
     }
 
     [TestCase("--ordered --mode global", "requires mode replicated")]

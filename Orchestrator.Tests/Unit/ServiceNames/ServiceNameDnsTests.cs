@@ -235,7 +235,7 @@ public sealed class ServiceNameDnsTests
     {
         _routes = _routes.After(_plane.State);
         if (_session.Next(_routes, _plane.State.Node(new("one"))!) is { } set)
-            _view = NetworkView.Empty.With(_view.With(set)!.ToCompleteSet())!;
+            _view = NetworkView.Empty.With(_view.With(set)!.ToFullUpdate())!;
         using var file = new MemoryStream(
             JsonSerializer.SerializeToUtf8Bytes(DnsTables.Of(_view, _view.Networks.Values, []), NameTableJson.Default.DnsTable));
         var origin = DnsOrigin.Of(DnsTable.Read(file), IPAddress.Parse(_client), _ => null);

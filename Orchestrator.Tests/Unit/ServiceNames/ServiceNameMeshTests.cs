@@ -40,10 +40,10 @@ public sealed class ServiceNameMeshTests
         Assert.That(ProxyTable.Empty.Next(config, TimeProvider.System).ByAlias[IPEndPoint.Parse("10.0.1.200:80")].Alias.IsFormer);
     }
 
-    private static NetworkIntent DesiredOf(params string[] listed)
+    private static DesiredNetworkState DesiredOf(params string[] listed)
     {
         string[] tasks = ["a", "a", "b", "plain"];
-        var view = NetworkView.Empty.With(new NetworkSet
+        var view = NetworkView.Empty.With(new NetworkUpdate
         {
             Complete = true,
             Self = 1,
@@ -61,11 +61,11 @@ public sealed class ServiceNameMeshTests
             [
                 .. tasks.Select((service, index) => new RoutedTask
                 {
-                    Id = new($"t{index}"), Service = new(service), Node = 1, Serves = true,
+                    Id = new($"t{index}"), Service = new(service), Node = 1, IsReady = true,
                     Addresses = [new NetworkAddress { Network = Network, Address = $"10.0.1.{10 + index}" }],
                 }),
             ],
         })!;
-        return new NetworkIntent(view, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
+        return new DesiredNetworkState(view, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     }
 }

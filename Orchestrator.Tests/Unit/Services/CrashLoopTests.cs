@@ -29,6 +29,6 @@ public sealed class CrashLoopTests
                 NotBefore = new DateTimeOffset(2030, 1, 1, 12, 34, 56, TimeSpan.Zero),
             },
         };
-        Assert.That(new TaskMapper(plane.State).Write(task).Status.Err, Is.EqualTo(expected));
+        Assert.That(new TaskMapper(plane.State).ToDto(task).Status.Err, Is.EqualTo(expected));
     }
 }

@@ -52,7 +52,7 @@ public sealed class HandoverTests
         var id = Converged("web", 4, ("network", "small"), ("update.order", "start-first"), ("update.monitor", "0"));
         plane.UpdateService(id, spec => spec, template: true);
         plane.Settle();
-        Assert.That(plane.State.UnplacedTasks.Single().Status.Error, Does.Contain("addresses"));
+        Assert.That(plane.State.UnscheduledTasks.Single().Status.Error, Does.Contain("addresses"));
         plane.Converge();
         Assert.That(plane.Running(id).Count(task => task.Revision == 2), Is.EqualTo(4));
     }
@@ -74,7 +74,7 @@ public sealed class HandoverTests
         plane.AddNetworkedNode("b", 2);
         plane.ChangeNode("a", node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
         plane.Converge();
-        Assert.That(plane.State.UsageOf(new NodeId("a")).Tasks, Is.Zero);
+        Assert.That(plane.State.AllocatedOn(new NodeId("a")).Tasks, Is.Zero);
         Assert.That(plane.Wanted(id).Select(task => task.Status.State), Is.EqualTo(new[] { TaskState.Pending, TaskState.Pending }));
     }
 

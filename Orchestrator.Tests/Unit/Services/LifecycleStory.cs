@@ -92,7 +92,7 @@ internal sealed class LifecycleStory
     {
         if (_plane.State.Node(new NodeId(name)) is null)
             _plane.AddNode(name, node =>
-                node with { Description = node.Description with { Abilities = AgentAbilities.TaskFiles | AgentAbilities.ProbesAndFencing | AgentAbilities.Pods } });
+                node with { Description = node.Description with { Capabilities = AgentCapabilities.TaskFiles | AgentCapabilities.ProbesAndFencing | AgentCapabilities.Pods } });
         _plane.ChangeNode(name, node => settings.Aggregate(node, Tests.Unit.Scheduling.StorySettings.Apply) is var next
             && next.Status.State != node.Status.State ? next with { Status = next.Status with { Since = _plane.Now, Message = "", StoredConditions = null } } : next);
     }

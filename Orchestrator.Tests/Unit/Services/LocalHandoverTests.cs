@@ -26,7 +26,7 @@ internal sealed class LocalHandoverTests
     {
         var exclusive = Stopping(spec => spec with { Labels = spec.Labels.Add(ServiceOptions.Exclusive.Label, "true") });
         Assert.That(exclusive.Next.StartsAfter, Is.Null);
-        Assert.That(Stopping(missing: AgentAbilities.DataSafety).Next.StartsAfter, Is.Null);
+        Assert.That(Stopping(missing: AgentCapabilities.DataSafety).Next.StartsAfter, Is.Null);
     }
 
     [Test]
@@ -73,17 +73,17 @@ internal sealed class LocalHandoverTests
         if (hasPeer)
             plane.AddNetworkedTask(db, "t2", "one");
         var view = NetworkView.Empty.With(new() { Complete = true, Tasks = [.. ServiceRoutes.Of(plane.State, db, null)!.Tasks.Values] })!;
-        Assert.That(view.Tasks["t1"].Serves, Is.False);
-        Assert.That((view.WithReplacementsReady() ?? view).Tasks["t1"].Serves, Is.EqualTo(!hasPeer));
+        Assert.That(view.Tasks["t1"].IsReady, Is.False);
+        Assert.That((view.WithReplacementsReady() ?? view).Tasks["t1"].IsReady, Is.EqualTo(!hasPeer));
     }
 
     private static (VolumeCluster Cluster, ServiceTask Next) Stopping(
-        Func<ServiceSpec, ServiceSpec>? change = null, AgentAbilities missing = AgentAbilities.None)
+        Func<ServiceSpec, ServiceSpec>? change = null, AgentCapabilities missing = AgentCapabilities.None)
     {
         var cluster = new VolumeCluster(Formats.DataSafety);
-        var abilities = Enum.GetValues<AgentAbilities>().Aggregate((all, one) => all | one) & ~missing;
+        var abilities = Enum.GetValues<AgentCapabilities>().Aggregate((all, one) => all | one) & ~missing;
         foreach (var name in cluster.State.Nodes.Keys)
-            cluster.Plane.ChangeNode(name, node => node with { Description = node.Description with { Abilities = abilities } });
+            cluster.Plane.ChangeNode(name, node => node with { Description = node.Description with { Capabilities = abilities } });
         var next = Prepare(cluster, cluster.Create("db", VolumeCluster.Named("data"), change: change));
         Assert.That(cluster.State.Task(next.Restart!.Replaces)!.Desired, Is.EqualTo(TaskState.Shutdown));
         return (cluster, next);

@@ -51,8 +51,8 @@ internal sealed class RemovalOrderTests
         var (routes, address) = (table.Routes.Services[queue.Key], queue.VirtualAddresses[0]);
         Assert.That(routes.Service!.Endpoints.Single().Address, Is.EqualTo(address.Address));
         Assert.That(routes.Service.Ports, Is.Empty);
-        Assert.That(routes.Tasks.Values.Single().Serves);
-        Assert.That(Plane.State.Claims.ContainsKey(Claim.Address(address.Network, address.Address)));
+        Assert.That(routes.Tasks.Values.Single().IsReady);
+        Assert.That(Plane.State.IndexEntries.ContainsKey(IndexKey.Address(address.Network, address.Address)));
 
         await _shop.SucceedAsync($"{Create} queue -p 8080:80 app");
         Assert.That(table.After(Plane.State).Routes.Services[queue.Key].Service, Is.Null);

@@ -363,7 +363,7 @@ public sealed class ServiceReconcilerTests
         plane.Apply(Control.Store.Change.Delete(plane.State.Node(task.NodeId!.Value)!));
         plane.Converge();
         Assert.That(plane.State.Task(task.Id)!.Status.State, Is.EqualTo(TaskState.Orphaned));
-        Assert.That(plane.State.UsageOf(task.NodeId!.Value).Tasks, Is.Zero);
+        Assert.That(plane.State.AllocatedOn(task.NodeId!.Value).Tasks, Is.Zero);
         Assert.That(plane.Running(id), Has.Length.EqualTo(1));
     }
 

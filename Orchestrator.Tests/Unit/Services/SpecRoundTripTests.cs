@@ -60,7 +60,7 @@ public sealed class SpecRoundTripTests
         {
             Name = spec.Name, Labels = spec.Labels, Role = spec.Role.Name(), Availability = spec.Availability.Name(),
         };
-        Assert.That(RecordSerializer.Serialize(NodeMapper.Read(json)), Is.EqualTo(RecordSerializer.Serialize(spec)));
+        Assert.That(RecordSerializer.Serialize(NodeMapper.FromDto(json)), Is.EqualTo(RecordSerializer.Serialize(spec)));
     }
 
     [TestCase(1, 100)]
@@ -73,10 +73,10 @@ public sealed class SpecRoundTripTests
     private static ServiceSpec Reread(ServiceSpec spec) => Read(ToJson(spec));
 
     private static ServiceSpec Read(JsonNode json) =>
-        ServiceSpecMapper.Read(json.Deserialize(WireJson.Default.ServiceSpecDto)!);
+        ServiceSpecMapper.FromDto(json.Deserialize(WireJson.Default.ServiceSpecDto)!);
 
     private static JsonNode ToJson(ServiceSpec spec) =>
-        JsonSerializer.SerializeToNode(ServiceSpecMapper.Write(spec), WireJson.Default.ServiceSpecDto)!;
+        JsonSerializer.SerializeToNode(ServiceSpecMapper.ToDto(spec), WireJson.Default.ServiceSpecDto)!;
 
     private static byte[] Bytes(ServiceSpec spec) => RecordSerializer.Serialize(spec);
 

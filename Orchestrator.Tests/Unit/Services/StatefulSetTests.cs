@@ -20,7 +20,7 @@ internal sealed class StatefulSetTests
     [TestCase("{swarmnet.exclusive: 'true'}", true)]
     public void A_manifest_is_exclusive_only_by_its_annotation(string annotations, bool isExclusive)
     {
-        var spec = ServiceSpecMapper.Read(Translated.Of($$"""
+        var spec = ServiceSpecMapper.FromDto(Translated.Of($$"""
             apiVersion: apps/v1
             kind: StatefulSet
             metadata: { name: app, annotations: {{annotations}} }
@@ -107,7 +107,7 @@ internal sealed class StatefulSetTests
         foreach (var name in cluster.State.Nodes.Keys)
             cluster.Plane.ChangeNode(name, node => node with
             {
-                Description = node.Description with { Abilities = AgentAbilities.ProbesAndFencing },
+                Description = node.Description with { Capabilities = AgentCapabilities.ProbesAndFencing },
             });
         var service = cluster.Plane.AddService("app", 1, spec => Labelled(spec, options));
         cluster.Run();

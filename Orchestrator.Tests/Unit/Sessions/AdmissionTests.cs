@@ -171,7 +171,7 @@ public sealed class AdmissionTests
         var time = new FakeTimeProvider();
         var context = new DispatchingContext(manager.Store, manager.Proposer, time, IdSource.Secure);
         var admission = new Admission(context, new NodeWriter(context), NullLogger.Instance);
-        int Join() => Assert.Throws<RefusedException>(() => admission.RequireJoinToken("x"))!.Status;
+        int Join() => Assert.Throws<RejectedException>(() => admission.RequireJoinToken("x"))!.Status;
         Assert.That(Enumerable.Range(0, 101).Select(_ => Join()).ToArray(), Is.EqualTo(Enumerable.Repeat(400, 100).Append(429)));
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.That(Enumerable.Range(0, 21).Select(_ => Join()).ToArray(), Is.EqualTo(Enumerable.Repeat(400, 20).Append(429)));
@@ -248,7 +248,7 @@ public sealed class AdmissionTests
         var renewing = admission.RenewAsync(node.Peer, new RenewRequest(), default);
         await time.UntilTimerAsync(TimeSpan.FromSeconds(5));
         time.Advance(TimeSpan.FromSeconds(5));
-        var why = (await Assert.ThrowsAsync<RefusedException>(() => renewing))!;
+        var why = (await Assert.ThrowsAsync<RejectedException>(() => renewing))!;
         Assert.That(why.Status, Is.EqualTo(503));
         Assert.That(why.Message, Does.Contain("did not confirm the node's role within 5 s"));
     }

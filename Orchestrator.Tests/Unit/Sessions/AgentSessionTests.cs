@@ -11,9 +11,9 @@ public sealed class AgentSessionTests
     {
         var session = new NodeSession(Node, since: 0);
         for (var i = 0; i < NodeSession.QueueLimit; i++)
-            Assert.That(session.TrySend(new StatusReceipt()));
+            Assert.That(session.TrySend(new StatusAck()));
         Assert.That(session.Closed.IsCompleted, Is.False);
-        Assert.That(session.TrySend(new StatusReceipt()), Is.False);
+        Assert.That(session.TrySend(new StatusAck()), Is.False);
         Assert.That(session.Closed.IsCompletedSuccessfully);
     }
 

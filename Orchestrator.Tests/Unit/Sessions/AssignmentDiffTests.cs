@@ -55,14 +55,14 @@ public sealed class AssignmentDiffTests
     [Test]
     public void An_assignment_includes_granted_resources_and_the_chosen_port()
     {
-        Add("a", TaskState.Assigned, grant: new TaskGrant
+        Add("a", TaskState.Assigned, grant: new TaskAllocation
         {
             Generic = [new GenericResource { Kind = "gpu", Unit = "one" }],
             Ports = [new PortConfig { Target = 90, Published = 9001, Mode = PublishMode.Host }],
         });
         var put = Diff(AssignmentView.Empty).Put[0];
         Assert.That(put.HostPorts.Select(port => (port.Target, port.Published, port.PublishedEnd)), Does.Contain((90u, 9001u, 0u)));
-        Assert.That(put.Granted.Single().Unit, Is.EqualTo("one"));
+        Assert.That(put.Allocated.Single().Unit, Is.EqualTo("one"));
     }
 
     [Test]
@@ -258,12 +258,12 @@ public sealed class AssignmentDiffTests
 
     private AssignmentDelta Diff(AssignmentView view) => AssignmentDiff.Between(view, plane.State, Here, held.Contains);
 
-    private ServiceTask Add(string id, TaskState state, string node = "here", TaskGrant? grant = null)
+    private ServiceTask Add(string id, TaskState state, string node = "here", TaskAllocation? grant = null)
     {
         plane.Apply(Change.Create(new ServiceTask
         {
             Id = new TaskId(id), ServiceId = service, Slot = 1, Revision = 1, NodeId = new NodeId(node),
-            Status = new TaskStatus { State = state }, Grant = grant,
+            Status = new TaskStatus { State = state }, Allocation = grant,
         }));
         return plane.State.Task(new TaskId(id))!;
     }

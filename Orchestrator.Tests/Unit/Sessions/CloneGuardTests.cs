@@ -68,7 +68,7 @@ public sealed class CloneGuardTests
             await _guard.RequireOriginalAsync(Id, address, default);
             return true;
         }
-        catch (RefusedException)
+        catch (RejectedException)
         {
             return false;
         }

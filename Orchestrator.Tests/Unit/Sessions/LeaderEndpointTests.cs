@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 [CancelAfter(60_000)]
 public sealed class LeaderEndpointTests
 {
-    private TaskCompletionSource<LeaderNotice?> nextLeader = null!;
+    private TaskCompletionSource<LeaderInfo?> nextLeader = null!;
     private TaskCompletionSource<ulong> requested = null!;
     private TaskCompletionSource canceled = null!;
     private ManagerUnderTest manager = null!;
@@ -42,7 +42,7 @@ public sealed class LeaderEndpointTests
     [Test]
     public async Task The_poll_returns_when_there_is_a_leader_of_a_later_term(CancellationToken ct)
     {
-        var notice = new LeaderNotice { Term = 8, Address = "10.0.0.3:2377" };
+        var notice = new LeaderInfo { Term = 8, Address = "10.0.0.3:2377" };
         using var client = manager.ClientOf(node);
         var pending = GetAsync(client, "7", ct);
         Assert.That(await requested.Task.WaitAsync(ct), Is.EqualTo(7));
@@ -50,7 +50,7 @@ public sealed class LeaderEndpointTests
         nextLeader.SetResult(notice);
         using var response = await pending;
         var body = await response.Content.ReadAsByteArrayAsync(ct);
-        Assert.That(RecordSerializer.Deserialize<LeaderNotice>(body), Is.EqualTo(notice));
+        Assert.That(RecordSerializer.Deserialize<LeaderInfo>(body), Is.EqualTo(notice));
     }
 
     [Test]

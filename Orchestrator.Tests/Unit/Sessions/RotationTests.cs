@@ -18,7 +18,7 @@ public sealed class RotationTests
     private ControlPlane plane = null!;
     private FakeTimeProvider clock = null!;
     private SessionTable sessions = null!;
-    private HeldStops held = null!;
+    private DelayedStops held = null!;
     private RouteTable table = null!;
     private Host[] hosts = [];
     private ServiceId web;
@@ -38,7 +38,7 @@ public sealed class RotationTests
         {
             var what = RandomStep();
             foreach (var host in hosts)
-                foreach (var task in host.View.Tasks.Values.Where(task => task.Serves && host.Answers(task)))
+                foreach (var task in host.View.Tasks.Values.Where(task => task.IsReady && host.Answers(task)))
                 {
                     served++;
                     Assert.That(hosts[task.Node - 1].Listening, Does.Contain(task.Id), $"{host.Id} sends to it; step {step}: {what}");
@@ -127,7 +127,7 @@ public sealed class RotationTests
             SendUpdates(host);
             host.Carry(held);
         }
-        clock.Advance(HeldStops.NodeTimeout);
+        clock.Advance(DelayedStops.NodeTimeout);
         held.ReleaseTimedOut();
     }
 
@@ -143,7 +143,7 @@ public sealed class RotationTests
     {
         clock = new FakeTimeProvider();
         sessions = new SessionTable(clock);
-        held = new HeldStops(sessions, clock);
+        held = new DelayedStops(sessions, clock);
         table = RouteTable.Of(plane.State);
         held.Begin(before: null, table);
         foreach (var host in hosts.Where(host => host.View.Version == 0 || random.Next(4) > 0))
@@ -167,7 +167,7 @@ public sealed class RotationTests
             host.Sets.Enqueue(set);
         else
             held.Acknowledge(host.Id, host.Session.AppliedVersion);
-        var delta = AssignmentDiff.Between(host.Told, table.State, host.Id, held.IsHeld);
+        var delta = AssignmentDiff.Between(host.Told, table.State, host.Id, held.IsDelayed);
         if (ReferenceEquals(host.Told, AssignmentView.Empty))
             host.Listening.IntersectWith(delta.Put.Select(task => task.TaskId));
         host.Told = delta.Next;
@@ -192,7 +192,7 @@ public sealed class RotationTests
 
         public AssignmentView Told { get; set; } = AssignmentView.Empty;
 
-        public Queue<NetworkSet> Sets { get; } = new();
+        public Queue<NetworkUpdate> Sets { get; } = new();
 
         /// <summary>Time steps spent disconnected since the node last applied a network set.</summary>
         public int Absences { get; set; }
@@ -217,7 +217,7 @@ public sealed class RotationTests
                 Listening.Remove(task.TaskId);
         }
 
-        public void Carry(HeldStops held)
+        public void Carry(DelayedStops held)
         {
             while (Sets.TryDequeue(out var set))
                 (View, Absences) = (View.With(set)!, 0);

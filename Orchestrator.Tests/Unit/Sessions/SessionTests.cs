@@ -151,7 +151,7 @@ public sealed class SessionTests
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         manager.AddTask(service, other.NodeId);
         await agent.ReportAsync(1, ct, Update(mine, TaskState.Running));
-        Assert.That((await agent.ReceiveAsync<StatusReceipt>(ct)).Number, Is.EqualTo(1));
+        Assert.That((await agent.ReceiveAsync<StatusAck>(ct)).Number, Is.EqualTo(1));
         var next = manager.AddTask(service, node.NodeId);
         var set = await agent.ReceiveAsync<AssignmentSet>(ct);
         Assert.That(set.Put.Select(put => put.TaskId), Is.EqualTo(new[] { next.Id }));
@@ -163,7 +163,7 @@ public sealed class SessionTests
         var task = manager.AddTask(manager.AddService(), node.NodeId);
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         await agent.ReportAsync(7, ct, Update(task, TaskState.Running));
-        Assert.That((await agent.ReceiveAsync<StatusReceipt>(ct)).Number, Is.EqualTo(7));
+        Assert.That((await agent.ReceiveAsync<StatusAck>(ct)).Number, Is.EqualTo(7));
         Assert.That(manager.State.Task(task.Id)!.Status.State, Is.EqualTo(TaskState.Running));
     }
 
@@ -180,7 +180,7 @@ public sealed class SessionTests
         manager.Proposer.Release();
         ulong receipt = 0;
         while (receipt < 20)
-            receipt = (await agent.ReceiveAsync<StatusReceipt>(ct)).Number;
+            receipt = (await agent.ReceiveAsync<StatusAck>(ct)).Number;
         Assert.That(manager.State.Tasks.Values.Select(task => task.Status.State), Is.All.EqualTo(TaskState.Running));
         Assert.That(manager.Proposer.Proposals - before, Is.LessThan(20));
     }
@@ -207,7 +207,7 @@ public sealed class SessionTests
         var container = new ContainerStatus { ContainerId = new string('x', 60_000) };
         updates[3] = updates[3] with { Status = updates[3].Status with { Container = container } };
         await agent.ReportAsync(1, ct, updates);
-        await agent.ReceiveAsync<StatusReceipt>(ct);
+        await agent.ReceiveAsync<StatusAck>(ct);
         Assert.That(
             manager.State.Tasks.Values.Where(task => task.Status.State == TaskState.Running).Select(task => task.Id),
             Is.EquivalentTo(tasks.Where(task => task != tasks[3]).Select(task => task.Id)));
@@ -230,7 +230,7 @@ public sealed class SessionTests
         var foreign = manager.AddTask(manager.AddService(), other.NodeId);
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         await agent.ReportAsync(1, ct, Update(foreign, TaskState.Failed));
-        await agent.ReceiveAsync<StatusReceipt>(ct);
+        await agent.ReceiveAsync<StatusAck>(ct);
         Assert.That(manager.State.Task(foreign.Id)!.Status.State, Is.EqualTo(TaskState.Assigned));
     }
 
@@ -301,7 +301,7 @@ public sealed class SessionTests
         Assert.That(after.First.Put.Single().TaskId, Is.EqualTo(task.Id));
         Assert.That(manager.Proposer.Proposals, Is.EqualTo(written));
         await after.ReportAsync(1, ct, Update(task, TaskState.Running));
-        Assert.That((await after.ReceiveAsync<StatusReceipt>(ct)).Number, Is.EqualTo(1));
+        Assert.That((await after.ReceiveAsync<StatusAck>(ct)).Number, Is.EqualTo(1));
     }
 
     private static TaskStatusUpdate Update(ServiceTask task, TaskState state) => new()

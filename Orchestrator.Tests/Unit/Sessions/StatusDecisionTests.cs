@@ -96,7 +96,7 @@ public sealed class StatusDecisionTests
             Report(TaskState.Ready, "a"), Report(TaskState.Running, "b"), Report(TaskState.Starting, "c"));
         var task = (ServiceTask)changes.Single().Value!;
         Assert.That((task.Status.State, task.Status.Message), Is.EqualTo((TaskState.Running, "b")));
-        Assert.That(changes.Single().BasedOn, Is.EqualTo(plane.State.Task(Id)!.Meta.Version));
+        Assert.That(changes.Single().BaseVersion, Is.EqualTo(plane.State.Task(Id)!.Meta.Version));
     }
 
     [Test]

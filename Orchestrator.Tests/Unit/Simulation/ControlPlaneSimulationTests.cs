@@ -136,13 +136,13 @@ public sealed class ControlPlaneSimulationTests
         NetworkLedger.AssertHolds(plane.State, seed);
         foreach (var node in plane.State.Nodes.Values)
         {
-            var usage = plane.State.UsageOf(node.Id);
+            var usage = plane.State.AllocatedOn(node.Id);
             Assert.That(usage.MemoryBytes, Is.InRange(0, node.Description.Resources.MemoryBytes));
             Assert.That(usage.Tasks, Is.EqualTo(
                 plane.State.TasksOn(node.Id).Values.Count(task => task.Status.State.HoldsResources())));
         }
         // A task on a lost node stays wanted until its replacement runs.
-        foreach (var slot in plane.State.Tasks.Values.Where(task => MayRun(task) && !NodeFitness.IsNodeLost(plane.State, task))
+        foreach (var slot in plane.State.Tasks.Values.Where(task => MayRun(task) && !NodeEviction.IsNodeLost(plane.State, task))
             .GroupBy(task => (task.ServiceId, task.SlotKey)))
             Assert.That(slot.Count(), Is.LessThanOrEqualTo(
                 plane.State.Service(slot.Key.ServiceId)?.Spec.Update?.Order == UpdateOrder.StartFirst ? 2 : 1),
@@ -158,7 +158,7 @@ public sealed class ControlPlaneSimulationTests
         if (service.Spec.Mode.IsJob)
         {
             var last = service.Job!.Newest!;
-            Assert.That(last.IsOpen && !plane.Wanted(service.Id).Any(IsUnschedulable), Is.False, $"seed {seed}: job {last}");
+            Assert.That(last.IsActive && !plane.Wanted(service.Id).Any(IsUnschedulable), Is.False, $"seed {seed}: job {last}");
             return;
         }
         var running = plane.Running(service.Id);
@@ -173,7 +173,7 @@ public sealed class ControlPlaneSimulationTests
             else
                 Assert.That(error, Does.Contain("insufficient resources").Or.Contain("requires memory"), $"seed {seed}");
         Assert.That(running.Concat(waiting).Select(task => task.SlotKey).Distinct().Count(), Is.EqualTo(
-            service.Spec.Mode.IsPerNode ? plane.State.Nodes.Count : (int)service.Spec.Mode.Replicas), $"seed {seed}");
+            service.Spec.Mode.IsGlobal ? plane.State.Nodes.Count : (int)service.Spec.Mode.Replicas), $"seed {seed}");
     }
 
     private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
@@ -183,7 +183,7 @@ public sealed class ControlPlaneSimulationTests
     {
         plane.Apply([.. plane.State.Services.Values.Select(Change.Delete), .. plane.State.Containers.Values.Select(Change.Delete)]);
         plane.Converge();
-        Assert.That(plane.State.Claims.Keys.Where(claim => !claim.StartsWith("node/", StringComparison.Ordinal)), Is.Empty, $"seed {seed}");
+        Assert.That(plane.State.IndexEntries.Keys.Where(claim => !claim.StartsWith("node/", StringComparison.Ordinal)), Is.Empty, $"seed {seed}");
     }
 
     private static bool HasNetworks(ControlPlane plane) => plane.State.Cluster is not null;

@@ -30,12 +30,12 @@ internal static class NetworkLedger
         }
         claims.Sort(StringComparer.Ordinal);
         Assert.That(claims, Is.Unique, $"seed {seed}");
-        Assert.That(state.Claims.Keys.Where(claim => !claim.StartsWith("source/", StringComparison.Ordinal)
+        Assert.That(state.IndexEntries.Keys.Where(claim => !claim.StartsWith("source/", StringComparison.Ordinal)
             && !claim.StartsWith(FeatureIndex.Prefix, StringComparison.Ordinal)), Is.EqualTo(claims), $"seed {seed}");
     }
 
     /// <summary>All IPv4 addresses in use.</summary>
-    public static IEnumerable<string> Addresses(StateSnapshot state) => state.Claims.Keys
+    public static IEnumerable<string> Addresses(StateSnapshot state) => state.IndexEntries.Keys
         .Where(claim => claim.StartsWith("network/", StringComparison.Ordinal) && claim.Contains('.', StringComparison.Ordinal))
         .Select(claim => claim.Split('/')[2]);
 

@@ -195,13 +195,13 @@ public sealed class ComposeSupportTests
         try
         {
             foreach (var service in plan.Services)
-                ServiceSpecMapper.Read(service.Spec);
+                ServiceSpecMapper.FromDto(service.Spec);
             foreach (var network in plan.Networks.Select(network => network.Request).OfType<NetworkCreateDto>())
-                NetworkMapper.Read(network);
+                NetworkMapper.FromDto(network);
             foreach (var secret in plan.Secrets.Select(file => file.Request).OfType<TaskFileSpecDto>())
-                TaskFileMapper.Read(FileKind.Secret, default, secret);
+                SecretOrConfigMapper.FromDto(FileKind.Secret, default, secret);
             foreach (var config in plan.Configs.Select(file => file.Request).OfType<TaskFileSpecDto>())
-                TaskFileMapper.Read(FileKind.Config, default, config);
+                SecretOrConfigMapper.FromDto(FileKind.Config, default, config);
             return null;
         }
         catch (ApiException e)

@@ -45,7 +45,7 @@ public sealed class DeployedStacksTests
     [
         .. state.Services.Values.Select(service => $"{service.Spec.Name} {service.Meta.Version}"),
         .. state.Networks.Values.Select(network => $"{network.Spec.Name} {network.Meta.Version}"),
-        .. state.Secrets.Values.Concat<TaskFile>(state.Configs.Values).Select(file => $"{file.Name} {file.Meta.Version}"),
+        .. state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Select(file => $"{file.Name} {file.Meta.Version}"),
     ];
 
     private static Task<CliOutcome> RunAsync(ApiHost host, DockerStack stack, string[] args)

@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Stacks;
 public sealed class LegacyHostAccessTests
 {
     private const string Deploy = "stack deploy -d --resolve-image never -c - shop";
-    private const AgentAbilities All = AgentAbilities.AllowsPrivileged | AgentAbilities.AllowsDevices | AgentAbilities.AllowsHostPid;
+    private const AgentCapabilities All = AgentCapabilities.AllowsPrivileged | AgentCapabilities.AllowsDevices | AgentCapabilities.AllowsHostPid;
 
     [TestCase(Formats.Secrets)]
     [TestCase(Formats.Secrets, Formats.Plugins)]
@@ -24,7 +24,7 @@ public sealed class LegacyHostAccessTests
         {
             var outcome = await cluster.RunAsync(Deploy, Compose("agent", version));
             Assert.That(outcome.Error, Does.Contain("shop_agent is deployed without privileged, devices, pid"));
-            Assert.That((cluster.Service("shop_agent").Revision, AccessOf(cluster, "agent")), Is.EqualTo((version, AgentAbilities.None)));
+            Assert.That((cluster.Service("shop_agent").Revision, AccessOf(cluster, "agent")), Is.EqualTo((version, AgentCapabilities.None)));
         }
     }
 
@@ -32,10 +32,10 @@ public sealed class LegacyHostAccessTests
     public async Task The_access_is_granted_once_a_node_allows_all_of_it_and_is_then_kept()
     {
         await using var cluster = await UpgradedAsync(Formats.Secrets, Formats.DataSafety);
-        foreach (var (allowed, expected) in new[] { (AgentAbilities.AllowsDevices, AgentAbilities.None), (All, All), (AgentAbilities.None, All) })
+        foreach (var (allowed, expected) in new[] { (AgentCapabilities.AllowsDevices, AgentCapabilities.None), (All, All), (AgentCapabilities.None, All) })
         {
             var node = cluster.State.Node(FakeNode.Id)!;
-            await cluster.Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Abilities = allowed } }));
+            await cluster.Host.ApplyAsync(Change.Update(node with { Description = node.Description with { Capabilities = allowed } }));
             await cluster.OkAsync(Deploy, Compose("agent", 1));
             Assert.That(AccessOf(cluster, "agent"), Is.EqualTo(expected));
         }
@@ -54,7 +54,7 @@ public sealed class LegacyHostAccessTests
     private static string Compose(string name, int version, string access = "privileged: true, pid: host, devices: [/dev/fuse]") =>
         $"services: {{ {name}: {{ image: 'agent:{version}', {access} }} }}";
 
-    private static AgentAbilities AccessOf(ManifestCluster cluster, string name) =>
+    private static AgentCapabilities AccessOf(ManifestCluster cluster, string name) =>
         HostAccessSetting.RequiredBy(cluster.Service($"shop_{name}").Spec.Labels);
 
     /// <param name="levels">the service is stored at the first</param>

@@ -104,7 +104,7 @@ public sealed class ManifestStackTests
             Services = [new("web", Spec(null), new SourceLocation(new ComposeFile("a", "a", ""), 1)) { MinReplicas = 3 }],
         };
         var state = new StackState { Services = present is null ? [] : [new ServiceDto { Spec = Spec(present) }] };
-        Assert.That(StackSteps.Diff(plan, state, prunes: false).Services.Single().Wanted.Mode!.Replicated!.Replicas, Is.EqualTo(expected));
+        Assert.That(StackChanges.Diff(plan, state, prunes: false).Services.Single().Desired.Mode!.Replicated!.Replicas, Is.EqualTo(expected));
 
         static ServiceSpecDto Spec(ulong? replicas) => new()
         {

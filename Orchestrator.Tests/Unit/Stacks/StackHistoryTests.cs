@@ -300,7 +300,7 @@ public sealed class StackHistoryTests
     private static string Manifests(string name) => Secret(name, $"key: {name}") + ServiceFor(name)
         + Deployment(name, container: $"envFrom: [{{ secretRef: {{ name: {name} }} }}]");
 
-    private static string Text(TaskFile file) => Encoding.UTF8.GetString(file.Data.Span);
+    private static string Text(SecretOrConfig file) => Encoding.UTF8.GetString(file.Data.Span);
 
     private async Task DeployAsync(params int[] versions)
     {
@@ -345,7 +345,7 @@ public sealed class StackHistoryTests
             if (--writes > 0)
                 proposer.Meanwhile = Count;
             else
-                proposer.Refusal = new Refusal(RefusalKind.Stale, "the log");
+                proposer.Refusal = new Rejection(RefusalKind.Stale, "the log");
             return null;
         }
     }

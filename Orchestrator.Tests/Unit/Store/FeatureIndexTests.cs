@@ -24,7 +24,7 @@ public sealed class FeatureIndexTests
         Assert.That(KeysOf(FeatureIndex.Autoscaled(loaded.Build(1))), Is.EqualTo("a"));
 
         plane.Apply(Change.Delete(plane.State.Services["a"]));
-        Assert.That(plane.State.Claims, Is.Empty);
+        Assert.That(plane.State.IndexEntries, Is.Empty);
     }
 
     [Test]

@@ -16,12 +16,12 @@ public sealed class LogShapeTests
         SourceTree.RootDirectory, "Orchestrator.Tests", "Testdata", "Serialization", "log-shape.txt");
 
     private static readonly string Formats =
-        $"transaction {Transaction.CurrentFormat}, snapshot {StateImage.CurrentFormat}";
+        $"transaction {Transaction.CurrentFormat}, snapshot {SerializedState.CurrentFormat}";
 
     [Test]
     public void The_records_of_a_format_never_change()
     {
-        var shape = $"{Formats}\n{ShapeOf(typeof(Transaction), typeof(StateImage), typeof(SessionsImage))}";
+        var shape = $"{Formats}\n{ShapeOf(typeof(Transaction), typeof(SerializedState), typeof(SerializedSessions))}";
         var recorded = File.Exists(Recorded) ? File.ReadAllText(Recorded) : "";
         if (Environment.GetEnvironmentVariable("REWRITE") == "1" && recorded.Split('\n')[0] != Formats)
             File.WriteAllText(Recorded, recorded = shape);

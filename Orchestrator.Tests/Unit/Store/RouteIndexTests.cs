@@ -46,7 +46,7 @@ public sealed class RouteIndexTests
         var plane = new ControlPlane();
         plane.Apply([.. Enumerable.Range(0, 2500).Select(n => Change.Create(ServiceWith((2 * n) + 1, $"h{n}.a.test,a.test/p{n}", "auto")))]);
         var reads = 0;
-        var index = new RouteIndex(plane.State.Claims, (_, key) =>
+        var index = new RouteIndex(plane.State.IndexEntries, (_, key) =>
         {
             reads++;
             return plane.State.Services[key];

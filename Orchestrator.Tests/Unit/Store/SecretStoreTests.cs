@@ -16,7 +16,7 @@ public sealed class SecretStoreTests
     {
         plane.Apply(Change.Create(Secret("1", "db")), Change.Create(new Config { Id = new FileId("2"), Name = "db" }));
         Assert.That(plane.State.ConfigNamed("db")!.Id.Value, Is.EqualTo("2"));
-        Assert.That(RefusalOf(Change.Create(Secret("3", "DB"))), Is.EqualTo(new Refusal(RefusalKind.NameTaken, "Secrets/DB")));
+        Assert.That(RefusalOf(Change.Create(Secret("3", "DB"))), Is.EqualTo(new Rejection(RefusalKind.NameTaken, "Secrets/DB")));
     }
 
     [Test]
@@ -34,7 +34,7 @@ public sealed class SecretStoreTests
     {
         plane.Apply(Change.Create(Secret("1", "db")));
         var web = plane.AddService("web", 1, spec => WithRef(spec, "1", "db"));
-        Assert.That(RefusalOf(Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(new Refusal(RefusalKind.InUse, "Secrets/1")));
+        Assert.That(RefusalOf(Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(new Rejection(RefusalKind.InUse, "Secrets/1")));
         plane.Apply(Change.Delete(plane.State.Service(web)!));
         plane.Apply(Change.Delete(plane.State.Secrets["1"]));
         Assert.That(plane.State.Secrets, Is.Empty);
@@ -59,7 +59,7 @@ public sealed class SecretStoreTests
         var late = UserWrites.Create(plane.State, new ServiceId("web"), WithRef(
             new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, "1", "db"), plane.Now);
         plane.Apply(Change.Delete(plane.State.Secrets["1"]));
-        Assert.That(RefusalOf([.. late]), Is.EqualTo(new Refusal(RefusalKind.Missing, "Secrets/1")));
+        Assert.That(RefusalOf([.. late]), Is.EqualTo(new Rejection(RefusalKind.Missing, "Secrets/1")));
     }
 
     [Test]
@@ -90,5 +90,5 @@ public sealed class SecretStoreTests
         },
     };
 
-    private Refusal? RefusalOf(params ReadOnlySpan<Change> changes) => plane.Propose(Transaction.Of(changes)).Refusal;
+    private Rejection? RefusalOf(params ReadOnlySpan<Change> changes) => plane.Propose(Transaction.Of(changes)).Rejection;
 }

@@ -23,9 +23,9 @@ public sealed class StateStoreTests
     {
         var node = plane.AddNode("a");
         plane.ChangeNode("a", old => old with { ManagerAddress = "x" });
-        Assert.That(RefusalOf(Change.Update(node)), Is.EqualTo(new Refusal(RefusalKind.Stale, "Nodes/a")));
+        Assert.That(RefusalOf(Change.Update(node)), Is.EqualTo(new Rejection(RefusalKind.Stale, "Nodes/a")));
         Assert.That(RefusalOf(Change.Delete(node))!.Kind, Is.EqualTo(RefusalKind.Stale));
-        Assert.That(RefusalOf(Change.Require(node))!.Kind, Is.EqualTo(RefusalKind.Stale));
+        Assert.That(RefusalOf(Change.Precondition(node))!.Kind, Is.EqualTo(RefusalKind.Stale));
     }
 
     [Test]
@@ -41,7 +41,7 @@ public sealed class StateStoreTests
     public void Deleting_or_requiring_a_missing_object_is_refused([Values(1, 2)] int kind)
     {
         var change = new Change { Kind = (ChangeKind)kind, Table = Table.Revisions, Key = "none" };
-        Assert.That(RefusalOf(change), Is.EqualTo(new Refusal(RefusalKind.Missing, "Revisions/none")));
+        Assert.That(RefusalOf(change), Is.EqualTo(new Rejection(RefusalKind.Missing, "Revisions/none")));
     }
 
     [Test]
@@ -60,7 +60,7 @@ public sealed class StateStoreTests
     {
         var id = plane.AddService("web", 1);
         var twin = new Service { Id = new ServiceId("twin"), Spec = plane.State.Service(id)!.Spec with { Name = "WEB" } };
-        Assert.That(RefusalOf(Change.Create(twin)), Is.EqualTo(new Refusal(RefusalKind.NameTaken, "Services/WEB")));
+        Assert.That(RefusalOf(Change.Create(twin)), Is.EqualTo(new Rejection(RefusalKind.NameTaken, "Services/WEB")));
         plane.Apply(Change.Delete(plane.State.Service(id)!));
         plane.Apply(Change.Create(twin));
         Assert.That(plane.State.ServiceNamed("wEb")!.Id, Is.EqualTo(twin.Id));
@@ -94,7 +94,7 @@ public sealed class StateStoreTests
         restored.ReadSnapshot(plane.State.Index, written)();
         Assert.That(Written(restored), Is.EqualTo(written));
         Assert.That(restored.Current.Index, Is.EqualTo(plane.State.Index));
-        Assert.That(restored.Current.UsageOf(new NodeId("a")).Tasks, Is.EqualTo(5));
+        Assert.That(restored.Current.AllocatedOn(new NodeId("a")).Tasks, Is.EqualTo(5));
     }
 
     [Test]
@@ -186,5 +186,5 @@ public sealed class StateStoreTests
         return output.WrittenSpan.ToArray();
     }
 
-    private Refusal? RefusalOf(params ReadOnlySpan<Change> changes) => plane.Propose(Transaction.Of(changes)).Refusal;
+    private Rejection? RefusalOf(params ReadOnlySpan<Change> changes) => plane.Propose(Transaction.Of(changes)).Rejection;
 }

@@ -39,9 +39,9 @@ public sealed class StoredKindTests
         store.CaptureSnapshot()(snapshot);
         var follower = new StateStore();
         follower.ReadSnapshot(store.Current.Index, snapshot.WrittenMemory)();
-        var backup = RecordSerializer.Serialize(BackupImage.Of(store.Current, DateTimeOffset.UnixEpoch));
+        var backup = RecordSerializer.Serialize(SerializedBackup.Of(store.Current, DateTimeOffset.UnixEpoch));
 
-        foreach (var state in new[] { store.Current, follower.Current, RecordSerializer.Deserialize<BackupImage>(backup).Restore() })
+        foreach (var state in new[] { store.Current, follower.Current, RecordSerializer.Deserialize<SerializedBackup>(backup).Restore() })
             Assert.That(RecordSerializer.Serialize(kind.Find(state, value.Key)!), Is.EqualTo(expected));
     }
 
@@ -60,7 +60,7 @@ public sealed class StoredKindTests
         }
         Assert.That(kind.Objects(store.Current), Is.Empty);
         Assert.That(store.Current.Names, Is.Empty);
-        var events = store.Current.Events.ToImage().Events;
+        var events = store.Current.Events.ToSerialized().Events;
         Assert.That(events.IsEmpty, Is.EqualTo(kind.Events is null));
         Assert.That(events.Select(one => EventPattern.ProblemOf($"{one.Type}.{one.Action}")), Is.All.Null);
     }
@@ -79,6 +79,6 @@ public sealed class StoredKindTests
     private static void Apply(StateStore store, Change change)
     {
         var entry = RecordSerializer.Serialize(Transaction.Of(change) with { Format = StoredKinds.CurrentFormat });
-        Assert.That(store.Apply(store.Current.Index + 1, entry).Refusal, Is.Null);
+        Assert.That(store.Apply(store.Current.Index + 1, entry).Rejection, Is.Null);
     }
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Store;
 /// <summary>Each index agrees with a scan of all tasks.</summary>
 public sealed class TaskIndexTests
 {
-    /// <summary>Above this size, a service keeps counts of placed tasks. See <see cref="ServiceContent"/>.</summary>
+    /// <summary>Above this size, a service keeps counts of placed tasks. See <see cref="ServiceObjects"/>.</summary>
     private const int CountingThreshold = 32;
 
     [Test]
@@ -37,7 +37,7 @@ public sealed class TaskIndexTests
     {
         var shared = from task in state.Tasks.Values
                      where Holds(task)
-                     from each in task.Grant?.Shared ?? []
+                     from each in task.Allocation?.Shared ?? []
                      select (each.TaskId.Value, task);
         Assert.That(
             state.DependentTasks.SelectMany(group => group.Value.Values.Select(dependent => (group.Key, dependent))), Is.EquivalentTo(shared));
@@ -58,14 +58,14 @@ public sealed class TaskIndexTests
 
     private static void Nodes(StateSnapshot state)
     {
-        Assert.That(state.UnplacedTasks, Is.EquivalentTo(state.Tasks.Values.Where(task =>
+        Assert.That(state.UnscheduledTasks, Is.EquivalentTo(state.Tasks.Values.Where(task =>
             task.NodeId is null && !task.Status.State.IsTerminal() && task.Desired <= TaskState.Complete)));
         foreach (var node in state.Nodes.Values)
         {
             var tasks = state.Tasks.Values.Where(task => task.NodeId == node.Id).ToArray();
             Assert.That(state.TasksOn(node.Id).Values, Is.EqualTo(tasks));
-            Assert.That(state.UsageOf(node.Id).Tasks, Is.EqualTo(tasks.Count(Holds)));
-            Assert.That(state.UsageOf(node.Id).MemoryBytes, Is.EqualTo(tasks.Where(Holds)
+            Assert.That(state.AllocatedOn(node.Id).Tasks, Is.EqualTo(tasks.Count(Holds)));
+            Assert.That(state.AllocatedOn(node.Id).MemoryBytes, Is.EqualTo(tasks.Where(Holds)
                 .Sum(task => state.SpecOf(task).Template.Resources?.Reservations?.MemoryBytes ?? 0)));
         }
     }

@@ -23,10 +23,10 @@ internal sealed class LocalStreamTests
         await Task.WhenAll(blocked).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Assert.That(blocked.Select(task => task.Exception?.InnerException), Is.All.InstanceOf<IOException>());
 
-        Task<InviteOutcome> InviteAsync(NodeId target, string id, CancellationToken limit)
+        Task<DialBackOutcome> InviteAsync(NodeId target, string id, CancellationToken limit)
         {
             invited = id;
-            return Task.FromResult(InviteOutcome.Sent);
+            return Task.FromResult(DialBackOutcome.Sent);
         }
     }
 }

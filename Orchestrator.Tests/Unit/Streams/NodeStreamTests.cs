@@ -26,7 +26,7 @@ internal sealed class NodeStreamTests(bool isLocal)
     private CancellationTokenSource _stop = null!;
     private Task _serving = null!;
     private StreamHandler? _handler;
-    private Func<string, InviteOutcome> _invite = null!;
+    private Func<string, DialBackOutcome> _invite = null!;
 
     [SetUp]
     public async Task SetUp()
@@ -185,7 +185,7 @@ internal sealed class NodeStreamTests(bool isLocal)
     [Test]
     public async Task A_lost_invitation_is_repeated_and_a_duplicate_is_ignored(CancellationToken ct)
     {
-        var outcomes = new Queue<InviteOutcome>([InviteOutcome.NoLeader, InviteOutcome.NoSession, InviteOutcome.Sent]);
+        var outcomes = new Queue<DialBackOutcome>([DialBackOutcome.NoLeader, DialBackOutcome.NoSession, DialBackOutcome.Sent]);
         _invite = id =>
         {
             if (outcomes.TryDequeue(out var outcome))
@@ -271,7 +271,7 @@ internal sealed class NodeStreamTests(bool isLocal)
         _invite = id =>
         {
             invited.TrySetResult(id);
-            return InviteOutcome.Sent;
+            return DialBackOutcome.Sent;
         };
         var opening = OpenAsync(ct);
         using var other = _manager.AddNode();
@@ -309,12 +309,12 @@ internal sealed class NodeStreamTests(bool isLocal)
 
     private Task<NodeStream> OpenAsync(CancellationToken ct) => _manager.Streams!.OpenAsync(_node.NodeId, Request, ct);
 
-    private StreamInvitation InvitationOf(string id) => new() { StreamId = id, Manager = _manager.Address.Authority };
+    private DialBackMessage InvitationOf(string id) => new() { StreamId = id, Manager = _manager.Address.Authority };
 
-    private InviteOutcome Deliver(string id)
+    private DialBackOutcome Deliver(string id)
     {
-        _server.Invite(InvitationOf(id));
-        return InviteOutcome.Sent;
+        _server.QueueDialBack(InvitationOf(id));
+        return DialBackOutcome.Sent;
     }
 
     private async Task StopAgentAsync()

@@ -96,7 +96,7 @@ internal sealed class ContainerSetupTests
             Secrets = [Variable("a", "A"), Variable("b", "") with { Target = "b" }], Configs = [Variable("c", "URL")],
         };
         Assert.Throws<RuntimeException>(() => files.ValuesToRedact(spec, new TemplateContext()));
-        files.Apply(new TaskFileSet
+        files.Apply(new SecretOrConfigSet
         {
             Put =
             [
@@ -120,7 +120,7 @@ internal sealed class ContainerSetupTests
     private static ContainerSpec Apply(ContainerSpec spec, string option = "none=", byte[]? secret = null)
     {
         var files = new TaskFileStore("");
-        files.Apply(new TaskFileSet
+        files.Apply(new SecretOrConfigSet
         {
             Put = [new() { Id = new FileId("secret"), Data = secret }, new() { Id = new FileId("config"), Data = "db"u8.ToArray() }],
         });

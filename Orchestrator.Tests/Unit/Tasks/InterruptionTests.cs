@@ -92,7 +92,7 @@ internal sealed class InterruptionTests
 
         stopped.SetResult();
         await Eventually.True("the end of the old container", () =>
-            rig.Runners.Find(First)!.View.Seen is InspectResult.Seen { Container.State: ContainerState.Exited });
+            rig.Runners.Find(First)!.View.Observed is InspectResult.Present { Container.State: ContainerState.Exited });
         rig.Runners.Find(Assignments.Id(2))!.Retry();
         await rig.UntilAsync(2, TaskState.Running);
     }

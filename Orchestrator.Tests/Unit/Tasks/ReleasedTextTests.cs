@@ -69,7 +69,7 @@ internal sealed class ReleasedTextTests
         static object Decisions(TaskStatus status)
         {
             var task = TaskWith(status);
-            return (TaskEnds.CountsAsFailure(task), FailureCauses.IsDegraded(task), FailureCauses.ContainerOf(task), status.Details.IsOutOfMemory);
+            return (TaskExits.CountsAsFailure(task), FailureCauses.IsDegraded(task), FailureCauses.ContainerOf(task), status.Details.IsOutOfMemory);
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class ReleasedTextTests
         var stored = (ServiceTask)StatusDecision.Decide(plane.State, [new(node.Id, update)], plane.Now).Single().Value!;
 
         Assert.That(FormatRules.OfTask(stored) == Formats.Version05, Is.EqualTo(level == Formats.Version05));
-        Assert.That(TaskEnds.CauseOf(stored), Is.EqualTo(StopCause.HostEvent));
+        Assert.That(TaskExits.CauseOf(stored), Is.EqualTo(StopCause.HostEvent));
     }
 
     [TestCase("manually requested rollback", UpdateReason.Requested)]
@@ -140,7 +140,7 @@ internal sealed class ReleasedTextTests
         foreach (var status in new UpdateStatusDto[] { new() { Message = released }, new() { Message = Reworded, Code = reason } })
         {
             var seen = ServiceObserver.Combine(new ServiceDto { UpdateStatus = status }, [], []);
-            Assert.That($"{seen.IsHeld} {seen.IsAnalyzed} {seen.IsUnverified}", Is.EqualTo(expected));
+            Assert.That($"{seen.WaitsForJob} {seen.IsAnalyzed} {seen.IsUnverified}", Is.EqualTo(expected));
         }
     }
 

@@ -84,7 +84,7 @@ internal sealed class TaskStepperTests
     {
         var story = new TaskStory(Listener()) { Listens = false };
         story.Run();
-        story.View = story.View with { Seen = InspectResult.Of(Running with { Pid = 0 }) };
+        story.View = story.View with { Observed = InspectResult.Of(Running with { Pid = 0 }) };
         Assert.That(story.Run(), Is.EqualTo("inspect probe retry(50)"));
     }
 
@@ -386,7 +386,7 @@ internal sealed class TaskStepperTests
         var view = new TaskAndContainer(TaskRecord.ForOrphanedContainer(Assignments.Id(9), "c9"), InspectResult.Unknown);
 
         Assert.That(
-            TaskStepper.Next(view.Task, view.Seen, DateTimeOffset.UnixEpoch),
+            TaskStepper.Next(view.Task, view.Observed, DateTimeOffset.UnixEpoch),
             Is.EqualTo(new Step.Stop("c9", Defaults.StopGracePeriod, Unhealthy: false)));
     }
 }

@@ -59,7 +59,7 @@ internal sealed class TaskStory
     {
         for (var steps = 0; steps < MaxSteps; steps++)
         {
-            var step = TaskStepper.Next(View.Task, View.Seen, Now);
+            var step = TaskStepper.Next(View.Task, View.Observed, Now);
             switch (step)
             {
                 case Step.Forget:
@@ -91,7 +91,7 @@ internal sealed class TaskStory
     /// <summary>Simulates a runtime event, which makes the task inspect its container again.</summary>
     public string Look()
     {
-        View = View with { Seen = InspectResult.Unknown };
+        View = View with { Observed = InspectResult.Unknown };
         return Run();
     }
 
@@ -110,7 +110,7 @@ internal sealed class TaskStory
 
     public string Drop()
     {
-        View = View with { Task = View.Task with { Dropped = true } };
+        View = View with { Task = View.Task with { IsDeleted = true } };
         return Run();
     }
 

@@ -45,7 +45,7 @@ internal sealed class WorkerTests
             await Eventually.TrueAsync(
                 () => rig.StatusOf(1)?.Error == "waiting for a manager to send secret db", "it says what it waits for");
 
-            rig.Worker.Apply(new TaskFileSet { Put = [new TaskFileContent { Id = secret.Id, Data = "x"u8.ToArray() }] });
+            rig.Worker.Apply(new SecretOrConfigSet { Put = [new SecretOrConfigContent { Id = secret.Id, Data = "x"u8.ToArray() }] });
             await rig.UntilAsync(1, TaskState.Running);
             var file = rig.Runtime.Prepared[task.TaskId].Files!.Files.Single();
             Assert.That(File.ReadAllText(file.Path), Is.EqualTo("x"));
@@ -76,7 +76,7 @@ internal sealed class WorkerTests
             {
                 Template = new TaskTemplate { Container = task.Template.Container with { Secrets = [secret] } },
             };
-            rig.Worker.Apply(new TaskFileSet { Put = [new TaskFileContent { Id = secret.Id, Data = "x"u8.ToArray() }] });
+            rig.Worker.Apply(new SecretOrConfigSet { Put = [new SecretOrConfigContent { Id = secret.Id, Data = "x"u8.ToArray() }] });
             rig.Worker.Apply(Assignments.Complete(1, task));
             await rig.UntilAsync(1, TaskState.Ready);
 

@@ -27,7 +27,7 @@ public sealed class CanaryLoopTests
         _plane.Propose(new Transaction { Format = Transaction.CurrentFormat });
         _plane.AddNode("a", ScriptedNodes.WithProxy);
         _nodes = new ScriptedNodes((_, _, stream) => _isNodeLost
-            ? throw new NodeStreamException(InviteOutcome.Sent)
+            ? throw new NodeStreamException(DialBackOutcome.Sent)
             : ScriptedNodes.SendAsync(stream, new NodeTraffic
             {
                 Epoch = _epoch,

@@ -87,7 +87,7 @@ public sealed class TrafficEndpointTests
         {
             "a" => ScriptedNodes.SendAsync(stream, CaughtUp(Entry(1), Entry(3), Entry(5))),
             "b" => ScriptedNodes.SendAsync(stream, CaughtUp(Entry(2), Entry(4) with { Path = "/\e[2J\u009b\u202e\n", Attempts = 2 })),
-            _ => throw new NodeStreamException(InviteOutcome.NodeDown),
+            _ => throw new NodeStreamException(DialBackOutcome.NodeDown),
         });
         var outcome = await RunAsync("route logs web --tail 3");
         Assert.That(outcome.Out, Is.EqualTo("""

@@ -19,7 +19,7 @@ internal sealed class UsageAggregatorTests
     {
         (_plane, _elapsed) = (new ControlPlane(), TimeSpan.Zero);
         foreach (var name in new[] { A.Value, B.Value })
-            _plane.AddNode(name, node => node with { Description = node.Description with { Abilities = AgentAbilities.Gateway } });
+            _plane.AddNode(name, node => node with { Description = node.Description with { Capabilities = AgentCapabilities.Gateway } });
         _web = _plane.AddService("web", 2);
         _plane.Converge();
         _aggregator = new UsageAggregator(_plane.State);
@@ -87,20 +87,20 @@ internal sealed class UsageAggregatorTests
         _plane.Advance(TimeSpan.FromMinutes(1));
         Add(A, new() { Tasks = [SampleOn(A, 1)] });
         Add(B, new() { Tasks = [SampleOn(B, 3)] });
-        Assert.That(After(5).Typical[_web].Cpu, Is.EqualTo(2));
-        Assert.That(After(24 * 3600).Typical[_web].Cpu, Is.EqualTo(2));
+        Assert.That(After(5).Averages[_web].Cpu, Is.EqualTo(2));
+        Assert.That(After(24 * 3600).Averages[_web].Cpu, Is.EqualTo(2));
         _plane.Apply(Change.Delete(_plane.State.Service(_web)!));
-        Assert.That(After(5).Typical, Is.Empty);
+        Assert.That(After(5).Averages, Is.Empty);
     }
 
     [Test]
     public void A_new_service_has_no_typical_usage_while_its_tasks_are_starting()
     {
         Add(A, new() { Tasks = [SampleOn(A, 0)] });
-        Assert.That(After(5).Typical, Is.Empty);
+        Assert.That(After(5).Averages, Is.Empty);
         _plane.Advance(TimeSpan.FromMinutes(1));
         Add(A, new() { Tasks = [SampleOn(A, 4)] });
-        Assert.That(After(5).Typical[_web].Cpu, Is.EqualTo(4));
+        Assert.That(After(5).Averages[_web].Cpu, Is.EqualTo(4));
     }
 
     [Test]

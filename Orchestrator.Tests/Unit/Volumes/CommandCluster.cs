@@ -36,11 +36,11 @@ internal sealed class CommandCluster(ApiHost host, VolumeCluster cluster) : IPro
     {
         var host = await ApiHost.StartManagerAsync();
         var commands = new CommandCluster(host, cluster);
-        var abilities = Enum.GetValues<AgentAbilities>().Aggregate((all, one) => all | one);
+        var abilities = Enum.GetValues<AgentCapabilities>().Aggregate((all, one) => all | one);
         foreach (var (index, name) in commands.Cluster.State.Nodes.Keys.Index())
             commands.Cluster.Plane.ChangeNode(name, node => node with
             {
-                Number = index + 1, Description = node.Description with { Abilities = abilities, Networking = new() },
+                Number = index + 1, Description = node.Description with { Capabilities = abilities, Networking = new() },
             });
         host.Node.Status = host.Node.Status with { NodeId = new NodeId("a") };
         host.Context.Manager = host.Context.Manager! with

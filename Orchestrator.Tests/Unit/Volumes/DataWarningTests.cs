@@ -74,7 +74,7 @@ internal sealed class DataWarningTests
             shop.Cluster.Scale(shop.IdOf("db"), 0);
         shop.Cluster.Plane.ChangeNode("b", node => node with
         {
-            Description = node.Description with { Abilities = node.Description.Abilities & ~AgentAbilities.DataSafety },
+            Description = node.Description with { Capabilities = node.Description.Capabilities & ~AgentCapabilities.DataSafety },
         });
         Assert.That(await shop.SucceedAsync(command), Does.Contain("node b runs an older version").And.Contain("docker run -v data"));
     }

@@ -47,7 +47,7 @@ internal sealed class ImageVolumeTests
         var state = cluster.State;
         string?[] texts =
         [
-            new TaskMapper(state).Write(state.Task(task.Id)!).Status.Notice,
+            new TaskMapper(state).ToDto(state.Task(task.Id)!).Status.Notice,
             ImageVolumeDiagnosis.Of(state).Single().Fix,
             AnonymousVolumeWarnings.WarningOf(state, state.Volumes.Values.Single()),
         ];

@@ -12,7 +12,7 @@ internal sealed class MovingCluster
         foreach (var name in Cluster.State.Nodes.Keys)
             Cluster.Plane.ChangeNode(name, node => node with
             {
-                Description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.VolumeTransfers | AgentAbilities.Pods },
+                Description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.VolumeTransfers | AgentCapabilities.Pods },
             });
     }
 

@@ -14,7 +14,7 @@ internal sealed class SuspensionTests
     [Test]
     public void A_task_on_an_older_agent_is_evicted()
     {
-        var cluster = Held(AgentAbilities.None);
+        var cluster = Held(AgentCapabilities.None);
         Assert.That(TaskOf(cluster).Suspension, Is.Null);
         Assert.That(TaskOf(cluster).Eviction?.Reason, Is.EqualTo("volume data is being backed up"));
     }
@@ -84,21 +84,21 @@ internal sealed class SuspensionTests
         {
             Suspension = new() { Reason = "backup" }, Status = hasStopped ? stopped : task.Status,
         }));
-        Assert.That(ServiceRoutes.Of(plane.State, db, null)!.Tasks[task.Key].Serves, Is.EqualTo(isRouted));
+        Assert.That(ServiceRoutes.Of(plane.State, db, null)!.Tasks[task.Key].IsReady, Is.EqualTo(isRouted));
     }
 
     private static ServiceTask TaskOf(VolumeCluster cluster) => cluster.State.Tasks.Values.Single();
 
     private static Volume CopyOf(VolumeCluster cluster) => cluster.State.Volumes.Values.Single();
 
-    private static VolumeCluster Held(AgentAbilities abilities = AgentAbilities.DataSafety)
+    private static VolumeCluster Held(AgentCapabilities abilities = AgentCapabilities.DataSafety)
     {
         var cluster = new VolumeCluster(Formats.DataSafety);
         cluster.Create("db", VolumeCluster.Named("data"));
         var copy = CopyOf(cluster);
         cluster.Plane.ChangeNode(copy.NodeId.Value, node => node with
         {
-            Description = node.Description with { Abilities = AgentAbilities.Volumes | abilities },
+            Description = node.Description with { Capabilities = AgentCapabilities.Volumes | abilities },
         });
         var hold = new VolumeLock
         {

@@ -313,7 +313,7 @@ public sealed class UploadedPathTests
         foreach (var name in (string[])["a", "b"])
             shop.Cluster.Plane.ChangeNode(name, node => node with
             {
-                Description = node.Description with { Abilities = node.Description.Abilities & ~Uploads.Ability },
+                Description = node.Description with { Capabilities = node.Description.Capabilities & ~Uploads.Capability },
             });
         await shop.SucceedAsync("secret create files /srv/shop/compose.yaml", "data");
         await shop.SucceedAsync(

@@ -18,7 +18,7 @@ internal sealed class VolumeCluster
         foreach (var name in new[] { "a", "b", "c" })
             Plane.AddNode(name, node => node with
             {
-                Description = node.Description with { Runtime = "docker", Abilities = AgentAbilities.Volumes },
+                Description = node.Description with { Runtime = "docker", Capabilities = AgentCapabilities.Volumes },
             });
     }
 
@@ -91,7 +91,7 @@ internal sealed class VolumeCluster
     }
 
     public void Upgrade() =>
-        Assert.That(Plane.Propose(FormatMigration.To(Formats.Volumes, State, new NetworkId("unused"), Plane.Now)).Refusal, Is.Null);
+        Assert.That(Plane.Propose(FormatMigration.To(Formats.Volumes, State, new NetworkId("unused"), Plane.Now)).Rejection, Is.Null);
 
     public void Write(string volume, Func<VolumeWrites, IEnumerable<Change>> decide)
     {

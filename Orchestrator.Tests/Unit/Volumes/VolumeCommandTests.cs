@@ -77,7 +77,7 @@ public sealed class VolumeCommandTests
         _cluster.Remove(_cluster.CreateOnA("db", Named("data")));
         _cluster.Write("data", writes => writes.Remove(null, onlyStale: false));
         var request = AssignedVolumes.RemovalsOn(_cluster.State, new NodeId("a")).Single();
-        _cluster.Report("a", inventory => inventory with { Removals = [new() { Removal = request.Id, Error = error }] });
+        _cluster.Report("a", inventory => inventory with { Removals = [new() { RemovalId = request.Id, Error = error }] });
         _cluster.Run();
         Assert.That(_cluster.State.Volumes.Values.Count(volume => volume.IsBound), Is.EqualTo(left));
         Assert.That(AssignedVolumes.RemovalsOn(_cluster.State, new NodeId("a")), Is.Empty);
@@ -111,7 +111,7 @@ public sealed class VolumeCommandTests
     public void Volumes_are_part_of_backups()
     {
         _cluster.CreateOnA("db", Named("data"));
-        Assert.That(BackupImage.Of(_cluster.State, _cluster.Plane.Now).Restore().VolumesOn(new NodeId("a")).Single().Slots, Is.EqualTo(["db.1"]));
+        Assert.That(SerializedBackup.Of(_cluster.State, _cluster.Plane.Now).Restore().VolumesOn(new NodeId("a")).Single().Slots, Is.EqualTo(["db.1"]));
     }
 
     [Test]

@@ -25,7 +25,7 @@ public sealed class VolumeFailoverTests
         Assert.That(VolumeDiagnosis.Of(_cluster.State).First().Fix, Is.EqualTo("swarmnet update --volume-failover=false"));
         _cluster.Set(NodeState.Down, "a", "b");
         Assert.That(_cluster.Copies, Is.EqualTo(["data a stale", "data c"]));
-        Assert.That(_cluster.State.Events.ToImage().Events.Single(one => one.Action == "warning").Attributes["message"], Does.Contain("to node c"));
+        Assert.That(_cluster.State.Events.ToSerialized().Events.Single(one => one.Action == "warning").Attributes["message"], Does.Contain("to node c"));
         _cluster.Set(NodeState.Ready, "a", "b");
         _cluster.Update(db);
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("c"));

@@ -108,7 +108,7 @@ public sealed class VolumeMoveTests
         Cluster.Plane.Apply([.. MoveRequests.Cancel(Cluster.State, "data", null, Cluster.Plane.Now)]);
         _moves.Run();
         Assert.That((Cluster.NodesOf(db), _moves.Move.Phase), Is.EqualTo(("a", VolumeMovePhase.Cancelled)));
-        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Not.Empty);
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().RemovalId, Is.Not.Empty);
     }
 
     [Test]
@@ -136,7 +136,7 @@ public sealed class VolumeMoveTests
     public void A_hold_stops_a_global_task_until_its_operation_is_gone()
     {
         var agent = Cluster.Create("agent", Named("data"), change: spec => spec with { Mode = new() { Kind = ModeKind.Global } });
-        var (operation, draft) = (new VolumeMove { Id = "operation" }, new VolumeDraft(Cluster.State, Cluster.Plane.Now));
+        var (operation, draft) = (new VolumeMove { Id = "operation" }, new VolumeChangeSet(Cluster.State, Cluster.Plane.Now));
         var hold = new VolumeLock { Table = Table.VolumeMoves, Operation = operation.Id, Reason = "held", StopsTasks = true };
         var stop = VolumeLocks.Stop(Cluster.State, draft, [CopyOnA()], hold, StopCause.VolumeCopy, Cluster.Plane.Now);
         Cluster.Plane.Apply([Change.Create(operation), .. draft.Changes, .. stop.Changes]);
@@ -160,11 +160,11 @@ public sealed class VolumeMoveTests
         Cluster.Plane.Apply([.. VolumeLocks.AfterRecovery(Cluster.State)]);
         _moves.Run();
         Assert.That((_moves.Move.Phase, _moves.Move.Attempts), Is.EqualTo((VolumeMovePhase.Failed, 0)));
-        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Empty);
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().RemovalId, Is.Empty);
 
         Assert.That(RefusalOf(() => Cluster.Write("data", writes => writes.Remove(null, onlyStale: true))), Does.Contain("no such copy"));
         Cluster.Write("data", writes => writes.Remove(Cluster.State.Nodes["b"], onlyStale: true, "data"));
-        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Not.Empty);
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().RemovalId, Is.Not.Empty);
     }
 
     [Test]
@@ -233,7 +233,7 @@ public sealed class VolumeMoveTests
         _moves.Run();
         Assert.That(Cluster.NodesOf(db), Is.EqualTo("a"));
         Assert.That(Cluster.State.TasksOf(db).Values.Select(task => task.Desired), Is.EqualTo([TaskState.Running]));
-        Assert.That(Cluster.State.VolumesOn(new("b")).Single().Removal, Is.Not.Empty);
+        Assert.That(Cluster.State.VolumesOn(new("b")).Single().RemovalId, Is.Not.Empty);
     }
 
     [Test]
@@ -400,7 +400,7 @@ public sealed class VolumeMoveTests
             Write();
         }
         Assert.That(Cluster.NodesOf(db), Has.Length.EqualTo(1));
-        Assert.That(Cluster.State.Volumes.Values.Where(copy => copy.Lock is not null || copy is { IsIncomplete: true, Removal: "", Warning: "" }), Is.Empty);
+        Assert.That(Cluster.State.Volumes.Values.Where(copy => copy.Lock is not null || copy is { IsIncomplete: true, RemovalId: "", Warning: "" }), Is.Empty);
 
         void Decide(bool isConfirmed, bool isApplied)
         {

@@ -170,7 +170,7 @@ public sealed class VolumePlacementTests
     public void Rebalancing_leaves_a_named_service_with_its_volume()
     {
         var db = _cluster.CreateOnA("db", Named("data"));
-        Assert.That(MoveObstacle.Of(_cluster.State, _cluster.State.Service(db)!, withLocalData: true), Is.Not.Null);
+        Assert.That(RebalanceBlocker.Of(_cluster.State, _cluster.State.Service(db)!, withLocalData: true), Is.Not.Null);
     }
 
     [Test]
@@ -248,7 +248,7 @@ public sealed class VolumePlacementTests
     {
         var db = _cluster.Create("db", Named("data"), change: spec => spec with { Labels = spec.Labels.Add(label, value) });
         Assert.That(_cluster.ReasonOf(db), Does.Contain("swarmnet is too old on 3 nodes"));
-        _cluster.Plane.ChangeNode("b", node => node with { Description = node.Description with { Abilities = AgentAbilities.ProbesAndFencing } });
+        _cluster.Plane.ChangeNode("b", node => node with { Description = node.Description with { Capabilities = AgentCapabilities.ProbesAndFencing } });
         _cluster.Run();
         Assert.That(_cluster.NodesOf(db), Is.EqualTo("b"));
     }

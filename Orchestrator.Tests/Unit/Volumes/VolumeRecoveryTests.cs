@@ -70,7 +70,7 @@ public sealed class VolumeRecoveryTests
 
         _cluster.Scale(_db, 1);
         Assert.That(_cluster.Plane.Wanted(_db).Single().Status.Error, Does.Contain("a newer copy of volume data may be on node b"));
-        Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.Contain("may be on node b"));
+        Assert.That(CurrentCopies.On(State, new("a"), "data").Rejection, Does.Contain("may be on node b"));
         Assert.That(new MoveGroup(State, [Current], default).SourceProblem(), Does.Contain("may be on node b"));
 
         Connect("b");
@@ -155,7 +155,7 @@ public sealed class VolumeRecoveryTests
         Restore(_backup);
         Connect("a");
         Assert.That(CanStartOnA(), Is.False);
-        Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.Contain("has a newer copy"));
+        Assert.That(CurrentCopies.On(State, new("a"), "data").Rejection, Does.Contain("has a newer copy"));
         Assert.That(VolumeDiagnosis.Of(State).Single().Summary, Does.Contain("has a newer copy"));
 
         _cluster.Scale(_db, 0);
@@ -175,13 +175,13 @@ public sealed class VolumeRecoveryTests
     {
         WhileStopped(() =>
         {
-            var draft = new VolumeDraft(State, _cluster.Plane.Now);
+            var draft = new VolumeChangeSet(State, _cluster.Plane.Now);
             var target = BeginCopy(draft, "b");
             _cluster.Plane.Apply([.. draft.Changes]);
             _disks["b"] = State.Nodes["b"].Description;
             if (hasIncompleteIdentity)
                 StoreIdentities("b");
-            draft = new VolumeDraft(State, _cluster.Plane.Now);
+            draft = new VolumeChangeSet(State, _cluster.Plane.Now);
             VolumeCutover.Complete(draft, State.Volumes[target.Key], [Current]);
             _cluster.Plane.Apply([.. draft.Changes]);
         });
@@ -277,7 +277,7 @@ public sealed class VolumeRecoveryTests
     public void A_container_gets_no_empty_volume_while_an_unreported_node_may_have_the_data()
     {
         RestoreWithoutNodeA(_emptyBackup);
-        Assert.That(CurrentCopies.On(State, new("b"), "data").Refusal, Does.Contain("may be on node a"));
+        Assert.That(CurrentCopies.On(State, new("b"), "data").Rejection, Does.Contain("may be on node a"));
     }
 
     [Test]
@@ -303,13 +303,13 @@ public sealed class VolumeRecoveryTests
         var target = Current;
         WhileStopped(() =>
         {
-            var draft = new VolumeDraft(State, _cluster.Plane.Now);
+            var draft = new VolumeChangeSet(State, _cluster.Plane.Now);
             target = BeginCopy(draft, "b");
             _cluster.Plane.Apply([.. draft.Changes]);
         });
         _cluster.Scale(_db, 0);
         _cluster.Plane.Store.CaptureSnapshot()(_backup = new());
-        var later = new VolumeDraft(State, _cluster.Plane.Now);
+        var later = new VolumeChangeSet(State, _cluster.Plane.Now);
         VolumeCutover.Complete(later, State.Volumes[target.Key], [Current]);
         _cluster.Plane.Apply([.. later.Changes]);
         StoreIdentities("b");
@@ -445,7 +445,7 @@ public sealed class VolumeRecoveryTests
     public void An_incomplete_copy_never_wins()
     {
         var original = Current;
-        var draft = new VolumeDraft(State, _cluster.Plane.Now);
+        var draft = new VolumeChangeSet(State, _cluster.Plane.Now);
         BeginCopy(draft, "b");
         _cluster.Plane.Apply([.. draft.Changes]);
         StoreIdentities("abc");
@@ -476,7 +476,7 @@ public sealed class VolumeRecoveryTests
         Restore(_backup);
         Connect("a");
         Assert.That($"{VolumeDiagnosis.Of(State).Single()}", Does.Contain($"reset --node a --copy {name} data").And.Not.Contain(" rm"));
-        Assert.That(new InUse(State).Volumes.RefusalFor(State.Nodes["a"], name), Does.Contain("newest"));
+        Assert.That(new InUse(State).Volumes.RejectionFor(State.Nodes["a"], name), Does.Contain("newest"));
         WhileStopped(() => _cluster.Write("data", writes => writes.ResetTo(State.Nodes["a"], name)));
         Assert.That(Current.EngineName, Is.EqualTo(name));
     }
@@ -488,14 +488,14 @@ public sealed class VolumeRecoveryTests
         SwitchTo("b");
         StoreIdentities("abc");
         Assert.That(CurrentCopies.On(State, new("b"), "data").EngineName, Is.EqualTo(Current.EngineName).And.Not.EqualTo("data"));
-        Assert.That(CurrentCopies.On(State, new("a"), "data").Refusal, Does.EndWith("is on node b"));
+        Assert.That(CurrentCopies.On(State, new("a"), "data").Rejection, Does.EndWith("is on node b"));
         Assert.That(ResolvedVolume.From(_disks["b"].Volumes, "data").EngineName, Is.EqualTo(Current.EngineName));
-        Assert.That(ResolvedVolume.From(_disks["a"].Volumes, "data").Refusal, Does.Contain("stale"));
+        Assert.That(ResolvedVolume.From(_disks["a"].Volumes, "data").Rejection, Does.Contain("stale"));
     }
 
     private void AssertRunsOn(Volume copy)
     {
-        Assert.That((Current.Key, Current.DataId), Is.EqualTo((copy.Key, copy.DataId)));
+        Assert.That((Current.Key, Current.LineageId), Is.EqualTo((copy.Key, copy.LineageId)));
         Assert.That(_cluster.NodesOf(_db), Is.EqualTo(copy.NodeId.Value));
         var required = _cluster.AssignmentOf(_cluster.Plane.Wanted(_db).Single()).RequiredVolumes.Single();
         Assert.That(required.Matches(_disks[copy.NodeId.Value].Volumes!.Find(copy.EngineName)));
@@ -508,7 +508,7 @@ public sealed class VolumeRecoveryTests
         _cluster.Scale(_db, 1);
     }
 
-    private Volume BeginCopy(VolumeDraft draft, string node)
+    private Volume BeginCopy(VolumeChangeSet draft, string node)
     {
         var hold = new VolumeLock { Table = Table.VolumeMoves, Operation = _cluster.Plane.Ids.Next(), Reason = "being moved" };
         var copy = VolumeCutover.Begin(draft, "data", State.Nodes[node], hold);
@@ -519,7 +519,7 @@ public sealed class VolumeRecoveryTests
     /// <summary>As a move or a restore does.</summary>
     private void SwitchTo(string node) => WhileStopped(() =>
     {
-        var draft = new VolumeDraft(State, _cluster.Plane.Now);
+        var draft = new VolumeChangeSet(State, _cluster.Plane.Now);
         VolumeCutover.Complete(draft, BeginCopy(draft, node), [Current]);
         _cluster.Plane.Apply([.. draft.Changes]);
     });
@@ -528,7 +528,7 @@ public sealed class VolumeRecoveryTests
     {
         foreach (var node in nodes.Select(name => State.Nodes[$"{name}"]))
         {
-            var description = node.Description with { Abilities = AgentAbilities.Volumes | AgentAbilities.DataSafety };
+            var description = node.Description with { Capabilities = AgentCapabilities.Volumes | AgentCapabilities.DataSafety };
             var updates = VolumeIdentities.UpdatesFor(State, node.Id, description).ToDictionary(one => one.Volume.EngineName, one => one.Identity);
             var volumes = (description.Volumes?.Volumes ?? []).Select(found => found with { Identity = updates.GetValueOrDefault(found.Name) });
             _disks[node.Key] = description with { Volumes = new() { Volumes = [.. volumes] } };
@@ -546,7 +546,7 @@ public sealed class VolumeRecoveryTests
             Volumes = new()
             {
                 Volumes = inventory.Volumes.RemoveAll(found => accepted.Any(removal => removal.Volume.EngineName == found.Name)),
-                Removals = [.. accepted.Select(removal => new VolumeRemovalResult { Removal = removal.Id })],
+                Removals = [.. accepted.Select(removal => new VolumeRemovalResult { RemovalId = removal.Id })],
             },
         };
         Connect(node);

@@ -397,6 +397,6 @@ public sealed class WebUiServerTests
     private sealed class OldNodes : INodeStreams
     {
         public Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct) =>
-            throw new NodeStreamException(InviteOutcome.Unsupported);
+            throw new NodeStreamException(DialBackOutcome.Unsupported);
     }
 }

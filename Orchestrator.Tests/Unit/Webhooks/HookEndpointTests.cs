@@ -39,7 +39,7 @@ public sealed class HookEndpointTests
         var made = await CreateAsync($""" "Name":"alarm","Url":"https://receiver.invalid/in","Events":["*"],"Secret":"{Secret}" """);
         Assert.That(made.Status, Is.EqualTo(201), made.Body);
         Assert.That(made.Body, Does.Not.Contain("ecret"));
-        Assert.That(host.State.Hooks.Values.Single().Secret, Is.EqualTo(Secret));
+        Assert.That(host.State.EventWebhooks.Values.Single().Secret, Is.EqualTo(Secret));
     }
 
     [TestCase(""" "Name":"a b","Url":"https://receiver.invalid","Events":["*"] """, "name must be valid as a DNS name component")]
@@ -77,7 +77,7 @@ public sealed class HookEndpointTests
     {
         var answer = await CreateAsync(members);
         Assert.That((answer.Status, answer.Message[..Math.Min(why.Length, answer.Message.Length)]), Is.EqualTo((400, why)));
-        Assert.That(host.State.Hooks, Is.Empty);
+        Assert.That(host.State.EventWebhooks, Is.Empty);
     }
 
     [TestCase("", 400, "specify either 'place'")]
@@ -113,7 +113,7 @@ public sealed class HookEndpointTests
         Assert.That(made.Body, Does.Not.Contain("ecret"));
         Assert.That((await host.GetAsync("/hooks/a")).Json["Spec"]!.ToJsonString(), Is.EqualTo(JsonNode.Parse(shown)!.ToJsonString()));
         Assert.That((await host.GetAsync("/hooks")).Body, Does.Not.Contain("hidden"));
-        Assert.That(StoredKinds.Hooks.RequiredFormat(host.State.Hooks.Values.Single()), Is.EqualTo(Formats.Plugins));
+        Assert.That(StoredKinds.EventWebhooks.RequiredFormat(host.State.EventWebhooks.Values.Single()), Is.EqualTo(Formats.Plugins));
 
         await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
         var refused = await older.PostAsync("/hooks/create", $$"""{"Name":"a","Events":["*"],{{members}}}""");

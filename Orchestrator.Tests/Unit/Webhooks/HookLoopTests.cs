@@ -59,7 +59,7 @@ public sealed class HookLoopTests
         {
             await host.CreateServiceAsync("a");
             await ReceivedAsync(1);
-            await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.History.Length == 1);
+            await Eventually.True("the written place", () => host.State.EventWebhooks.Values.Single().Progress.History.Length == 1);
         }
         await host.CreateServiceAsync("b");
         await host.CreateServiceAsync("c");
@@ -86,7 +86,7 @@ public sealed class HookLoopTests
         Assert.That((await host.PostAsync($"/hooks/alarm/redeliver?place={delivered["Place"]}", "")).Status, Is.EqualTo(200));
         await ReceivedAsync(3);
         // Until the progress is stored, any change to the webhook would deliver the event once more.
-        await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.Redeliveries.IsEmpty);
+        await Eventually.True("the written place", () => host.State.EventWebhooks.Values.Single().Progress.Redeliveries.IsEmpty);
         Assert.That((await host.PostAsync($"/hooks/alarm/redeliver?from={receiver.Events.First().Id}", "")).Status, Is.EqualTo(200));
         await ReceivedAsync(5);
         Assert.That(receiver.Events.Select(one => (string)one.Json["subject"]!), Is.EqualTo(new[] { "a", "b", "b", "a", "b" }));
@@ -211,13 +211,13 @@ public sealed class HookLoopTests
     private sealed class LeadingLoop : IAsyncDisposable
     {
         private readonly CancellationTokenSource _end = new();
-        private readonly HookSender _sender;
+        private readonly WebhookSender _sender;
         private readonly Task _loop;
 
         public LeadingLoop(ApiHost host, TimeProvider clock, IPlugins plugins)
         {
-            _sender = new HookSender(() => [], clock);
-            var context = new HookContext(host.Store, host.Proposer, _sender, clock) { Randomness = new Randomness(() => 0), Plugins = plugins };
+            _sender = new WebhookSender(() => [], clock);
+            var context = new WebhookContext(host.Store, host.Proposer, _sender, clock) { Randomness = new Randomness(() => 0), Plugins = plugins };
             _loop = new HookLoop(context, NullLogger.Instance).RunAsync(_end.Token);
         }
 

@@ -99,8 +99,8 @@ public static class CliApplication
         return MultiContextRun.RunAsync(
             names, options, context, (globals, runContext) => RunOnceAsync(globals, runContext, needsDaemon: true));
 
-        bool ActsOnOneHost(Invocation run) =>
-            command.ActsOnOneHost || (words[0] == "node" && run.Arguments.Contains("self"));
+        bool ActsOnOneHost(Invocation cli) =>
+            command.ActsOnOneHost || (words[0] == "node" && cli.Arguments.Contains("self"));
 
         async Task<int> RunOnceAsync(GlobalOptions globals, CliContext runContext, bool needsDaemon)
         {

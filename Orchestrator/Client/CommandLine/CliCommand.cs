@@ -71,7 +71,7 @@ internal sealed class CliCommand : Command
     }
 
     /// <summary>Declares that the only argument is the name of this kind of object.</summary>
-    public ArgumentKind OneName
+    public ArgumentKind NameArgument
     {
         init => (Completes, OneArgument) = (value, value.Name.ToUpperInvariant());
     }

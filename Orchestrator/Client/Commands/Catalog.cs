@@ -198,8 +198,8 @@ internal static class Catalog
                     new("rm", "Remove stacks") { Aliases = ["remove", "down"], Build = StackRemove.Build },
                 ],
             },
-            TaskFileGroup(TaskFileClient.Secret),
-            TaskFileGroup(TaskFileClient.Config),
+            SecretOrConfigGroup(SecretOrConfigClient.Secret),
+            SecretOrConfigGroup(SecretOrConfigClient.Config),
             new("webhook", "Manage webhooks that receive cluster events", CommandTopic.Resource)
             {
                 Aliases = ["hook"],
@@ -273,27 +273,27 @@ internal static class Catalog
         ],
     };
 
-    private static CommandEntry TaskFileGroup(ArgumentKind kind) =>
+    private static CommandEntry SecretOrConfigGroup(ArgumentKind kind) =>
         new(kind.Name, $"Manage {kind.Name}s", CommandTopic.Resource)
     {
         Children =
         [
-            new("create", $"Create a {kind.Name}") { Build = () => TaskFileCreate.Build(kind) },
-            new("ls", $"List the {kind.Name}s") { Aliases = ["list"], Build = () => TaskFileListCommand.Build(kind) },
-            new("inspect", $"Show the details of {kind.Name}s") { Build = () => TaskFileInspect.Build(kind) },
-            new("update", $"Replace the data of a {kind.Name}") { Build = () => TaskFileUpdate.Build(kind) },
-            new("history", $"Show the versions of a {kind.Name}") { Build = () => TaskFileHistory.Build(kind) },
+            new("create", $"Create a {kind.Name}") { Build = () => SecretOrConfigCreate.Build(kind) },
+            new("ls", $"List the {kind.Name}s") { Aliases = ["list"], Build = () => SecretOrConfigListCommand.Build(kind) },
+            new("inspect", $"Show the details of {kind.Name}s") { Build = () => SecretOrConfigInspect.Build(kind) },
+            new("update", $"Replace the data of a {kind.Name}") { Build = () => SecretOrConfigUpdate.Build(kind) },
+            new("history", $"Show the versions of a {kind.Name}") { Build = () => SecretOrConfigHistory.Build(kind) },
             new("rollback", $"Restore an earlier version of a {kind.Name}")
             {
-                Build = () => TaskFileUpdate.BuildRollback(kind),
+                Build = () => SecretOrConfigUpdate.BuildRollback(kind),
             },
-            new("rm", $"Remove {kind.Name}s") { Aliases = ["remove"], Build = () => TaskFileRemove.Build(kind) },
+            new("rm", $"Remove {kind.Name}s") { Aliases = ["remove"], Build = () => SecretOrConfigRemove.Build(kind) },
         ],
     };
 
-    private static CliCommand BuildManual() => new("manual", "Print the man page.", (run, _) =>
+    private static CliCommand BuildManual() => new("manual", "Print the man page.", (cli, _) =>
     {
-        ManualPage.Write(run.Out, VersionCommand.ClientVersion, Root, run.Context.HostCommands);
+        ManualPage.Write(cli.Out, VersionCommand.ClientVersion, Root, cli.Context.HostCommands);
         return Task.FromResult(ExitCode.Ok);
     })
     {

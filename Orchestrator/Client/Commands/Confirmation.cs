@@ -4,16 +4,16 @@ namespace Orchestrator.Client.Commands;
 internal static class Confirmation
 {
     /// <exception cref="CliException">the answer is not yes, or the input has ended</exception>
-    public static async Task PromptAsync(Invocation run, string question, CancellationToken ct)
+    public static async Task PromptAsync(Invocation cli, string question, CancellationToken ct)
     {
-        if (run.Globals.IsMultiContext)
+        if (cli.Globals.IsMultiContext)
             throw CliException.Usage("cannot ask for confirmation with several contexts", question, "Use --force.");
-        run.Error.Write($"{question} [y/N] ");
-        await run.Error.FlushAsync(ct);
-        using var input = new StreamReader(run.Context.OpenInput());
+        cli.Error.Write($"{question} [y/N] ");
+        await cli.Error.FlushAsync(ct);
+        using var input = new StreamReader(cli.Context.OpenInput());
         var answer = (await input.ReadLineAsync(ct))?.Trim().ToLowerInvariant();
         if (answer is null)
-            run.Error.WriteLine();
+            cli.Error.WriteLine();
         if (answer is not ("y" or "yes"))
             throw new CliException(
                 ExitCode.Failed, "canceled: nothing was changed", null, "Answer yes, or use --force.");

@@ -14,20 +14,20 @@ internal static class InspectRun
         Flag.Switch("--pretty", "Print in a human-readable format"),
     ];
 
-    public static async Task<int> ShowAsync<T>(Invocation run, Func<string, Task<ApiDocument<T>>> get, Action<T> pretty)
+    public static async Task<int> ShowAsync<T>(Invocation cli, Func<string, Task<ApiDocument<T>>> get, Action<T> pretty)
     {
         var found = new List<ApiDocument<T>>();
-        var isPretty = run.IsOn("--pretty");
-        if (isPretty && run.Has("--format"))
+        var isPretty = cli.IsOn("--pretty");
+        if (isPretty && cli.Has("--format"))
             throw CliException.Usage("--pretty and --format cannot be used together");
-        var exitCode = await BatchRun.EachAsync(run, async name => found.Add(await get(name)));
+        var exitCode = await BatchRun.EachAsync(cli, async name => found.Add(await get(name)));
         if (isPretty)
             foreach (var document in found)
                 pretty(document.Read());
-        else if (found.Count > 0 || string.IsNullOrEmpty(run.Text("--format")))
+        else if (found.Count > 0 || string.IsNullOrEmpty(cli.Text("--format")))
             ObjectView.Write(
-                run.Out, found.ConvertAll(document => document.Json),
-                found is [var first, ..] ? first.Schema : TemplateSchema.Open, run.Text("--format"));
+                cli.Out, found.ConvertAll(document => document.Json),
+                found is [var first, ..] ? first.Schema : TemplateSchema.Open, cli.Text("--format"));
         return exitCode;
     }
 }

@@ -7,32 +7,32 @@ internal static class ListOutput
 {
     /// <summary>Applies <c>--quiet</c>, which takes precedence as in Docker's client, and <c>--format</c>.</summary>
     /// <param name="key">the name or ID that other commands accept</param>
-    public static void Write<T>(this ListView<T> view, Invocation run, IReadOnlyList<T> rows, Func<T, string?> key)
+    public static void Write<T>(this ListView<T> view, Invocation cli, IReadOnlyList<T> rows, Func<T, string?> key)
     {
-        if (run.IsOn("--quiet"))
+        if (cli.IsOn("--quiet"))
             foreach (var row in rows)
-                run.Out.WriteLine(key(row));
+                cli.Out.WriteLine(key(row));
         else
-            view.Write(run.Out, rows, run.Text("--format"));
+            view.Write(cli.Out, rows, cli.Text("--format"));
     }
 
     /// <summary>For commands whose <c>--format</c> is table or json. Checks the flag before the request.</summary>
     public static async Task<int> TableOrJsonAsync<T>(
-        Invocation run, Func<Task<T>> request, Func<T, JsonNode?> toJson, Action<Invocation, T> writeTable)
+        Invocation cli, Func<Task<T>> request, Func<T, JsonNode?> toJson, Action<Invocation, T> writeTable)
     {
-        var isJson = run.Choice("--format", "table", "json") == "json";
+        var isJson = cli.Choice("--format", "table", "json") == "json";
         var response = await request();
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(toJson(response)));
+            cli.Out.WriteLine(JsonText.Indented(toJson(response)));
         else
-            writeTable(run, response);
+            writeTable(cli, response);
         return ExitCode.Ok;
     }
 
     /// <summary>For commands that list only with <c>--ls</c>.</summary>
-    public static void WarnOfUnusedFlags(Invocation run)
+    public static void WarnOfUnusedFlags(Invocation cli)
     {
-        foreach (var flag in ((string[])["--quiet", "--format"]).Where(run.IsGiven))
-            run.Error.WriteLine($"Warning: {flag} has no effect without --ls");
+        foreach (var flag in ((string[])["--quiet", "--format"]).Where(cli.IsGiven))
+            cli.Error.WriteLine($"Warning: {flag} has no effect without --ls");
     }
 }

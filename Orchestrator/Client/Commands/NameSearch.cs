@@ -9,34 +9,34 @@ internal static class NameSearch
 {
     public const string Self = "self";
 
-    public static Task<ServiceDto> ServiceAsync(Invocation run, string name, CancellationToken ct) =>
-        WithHintAsync(run, ServiceClient.Kind, name, run.Api.GetServiceAsync, ct);
+    public static Task<ServiceDto> ServiceAsync(Invocation cli, string name, CancellationToken ct) =>
+        WithHintAsync(cli, ServiceClient.Kind, name, cli.Api.GetServiceAsync, ct);
 
-    public static async Task<NodeDto> NodeAsync(Invocation run, string name, CancellationToken ct) =>
-        await WithHintAsync(run, NodeClient.Kind, await ResolveSelfAsync(run, name, ct), run.Api.GetNodeAsync, ct);
+    public static async Task<NodeDto> NodeAsync(Invocation cli, string name, CancellationToken ct) =>
+        await WithHintAsync(cli, NodeClient.Kind, await ResolveSelfAsync(cli, name, ct), cli.Api.GetNodeAsync, ct);
 
-    public static async Task<SwarmInfoDto> SwarmInfoAsync(Invocation run, CancellationToken ct) =>
-        (await run.Api.GetInfoAsync(ct)).Swarm;
+    public static async Task<SwarmInfoDto> SwarmInfoAsync(Invocation cli, CancellationToken ct) =>
+        (await cli.Api.GetInfoAsync(ct)).Swarm;
 
     public static string NameOf(NodeDto node) =>
         !string.IsNullOrEmpty(node.Spec.Name) ? node.Spec.Name : node.Description.Hostname ?? node.Id;
 
-    public static async Task<string> ResolveSelfAsync(Invocation run, string name, CancellationToken ct)
+    public static async Task<string> ResolveSelfAsync(Invocation cli, string name, CancellationToken ct)
     {
         if (name != Self)
             return name;
-        var id = (await SwarmInfoAsync(run, ct)).NodeId;
+        var id = (await SwarmInfoAsync(cli, ct)).NodeId;
         return id.Length > 0
             ? id
             : throw new CliException(
                 ExitCode.Unreachable, "this host is not in a cluster, so \"self\" does not refer to a node",
-                $"at {run.Address}",
+                $"at {cli.Address}",
                 "Start a cluster with \"swarmnet init\", or join one with \"swarmnet join\".");
     }
 
     /// <summary>Sends a request for the named object. If there is none, the error suggests similar names.</summary>
     public static async Task<T> WithHintAsync<T>(
-        Invocation run, ArgumentKind kind, string name, Func<string, CancellationToken, Task<T>> request,
+        Invocation cli, ArgumentKind kind, string name, Func<string, CancellationToken, Task<T>> request,
         CancellationToken ct)
     {
         try
@@ -45,7 +45,7 @@ internal static class NameSearch
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
-            var names = await kind.ListNamesAsync(run.Api, ct);
+            var names = await kind.ListNamesAsync(cli.Api, ct);
             throw new CliException(
                 e.ExitCode, $"there is no {kind.Name} \"{name}\"", e.Where, Suggestions.DidYouMean(name, names)
                     ?? $"List them: swarmnet {kind.Name} ls");
@@ -53,9 +53,9 @@ internal static class NameSearch
     }
 
     public static Task WithHintAsync(
-        Invocation run, ArgumentKind kind, string name, Func<string, CancellationToken, Task> request,
+        Invocation cli, ArgumentKind kind, string name, Func<string, CancellationToken, Task> request,
         CancellationToken ct) =>
-        WithHintAsync<bool>(run, kind, name, async (id, token) =>
+        WithHintAsync<bool>(cli, kind, name, async (id, token) =>
         {
             await request(id, token);
             return true;

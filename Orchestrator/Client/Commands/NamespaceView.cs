@@ -7,33 +7,33 @@ namespace Orchestrator.Client.Commands;
 /// <summary>One namespace of a command that covers all of them.</summary>
 /// <remarks>Each gets its own requests, so managers authorize them as usual, and version 0.3 works too.</remarks>
 /// <param name="IsCurrent">whether this is the user's selected namespace</param>
-internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent)
+internal sealed record NamespaceView(string Name, Invocation Cli, bool IsCurrent)
 {
     private const int MaxParallel = 8;
 
     /// <summary>The namespaces in which the caller has a role, sorted by name.</summary>
-    public static async Task<IReadOnlyList<NamespaceView>> AllAsync(Invocation run, CancellationToken ct)
+    public static async Task<IReadOnlyList<NamespaceView>> AllAsync(Invocation cli, CancellationToken ct)
     {
         try
         {
-            var names = (await run.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).ToList();
+            var names = (await cli.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).ToList();
             if (names is [] or [TargetNamespaces.Default])
-                return Only(run);
-            var current = await TargetNamespaces.CurrentAsync(run, ct);
+                return Only(cli);
+            var current = await TargetNamespaces.CurrentAsync(cli, ct);
             return
             [
                 .. names.Order(StringComparer.Ordinal)
-                    .Select(name => new NamespaceView(name, run.In(name), name == current)),
+                    .Select(name => new NamespaceView(name, cli.In(name), name == current)),
             ];
         }
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e) || e.Status == 403)
         {
-            return Only(run); // versions before 0.3 have no namespaces, and a task's socket is read-only
+            return Only(cli); // versions before 0.3 have no namespaces, and a task's socket is read-only
         }
     }
 
-    public static IReadOnlyList<NamespaceView> Only(Invocation run) =>
-        [new(run.Address.Namespace ?? TargetNamespaces.Default, run, IsCurrent: true)];
+    public static IReadOnlyList<NamespaceView> Only(Invocation cli) =>
+        [new(cli.Address.Namespace ?? TargetNamespaces.Default, cli, IsCurrent: true)];
 
     /// <summary>Skips the namespaces in which the request is denied, unless it is denied in all.</summary>
     public static async Task<IReadOnlyList<T>> ReadAsync<T>(

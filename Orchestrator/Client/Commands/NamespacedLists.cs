@@ -14,22 +14,22 @@ internal static class NamespacedLists
     public static bool Contains(string path) => PrintsNames(path) || path is "service ls" or "network ls"
         or "secret ls" or "config ls" or "route ls" or "certificate ls" or "service webhook";
 
-    public static async Task<int> RunAsync(CliCommand command, Invocation run, CancellationToken ct)
+    public static async Task<int> RunAsync(CliCommand command, Invocation cli, CancellationToken ct)
     {
-        if (run.Arguments.Count > 0)
+        if (cli.Arguments.Count > 0)
             throw CliException.Usage($"names cannot be combined with {FlagName}");
-        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>
+        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(cli, ct), async view =>
         {
             using var output = new CollectedList();
-            using var scoped = view.Run.WritingTo(output);
+            using var scoped = view.Cli.WritingTo(output);
             await command.Run(scoped, ct);
             var lines = output.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
             return new Result(view.Name, output.Cells, PrintsNames(command.Path) ? lines.Select(view.Qualify) : lines);
         }, ct);
         foreach (var line in lists.SelectMany(list => list.Lines).Distinct())
-            run.Out.WriteLine(line);
+            cli.Out.WriteLine(line);
         if (lists.All(list => list.Cells is not null))
-            WriteRows(run, lists);
+            WriteRows(cli, lists);
         return ExitCode.Ok;
     }
 
@@ -37,7 +37,7 @@ internal static class NamespacedLists
     private static bool PrintsNames(string path) =>
         path is "stack ls" or "volume ls" or "service-account ls" or "service-name ls";
 
-    private static void WriteRows(Invocation run, IReadOnlyList<Result> lists)
+    private static void WriteRows(Invocation cli, IReadOnlyList<Result> lists)
     {
         const string field = "Namespace";
         var columns = lists[0].Cells!.Columns.Where(column => column.Field != field);
@@ -45,9 +45,9 @@ internal static class NamespacedLists
                 [new(field, "NAMESPACE", row => row[^1]), .. columns],
                 [.. lists.SelectMany(list => list.Cells!.Shown).Prepend(field).Distinct()])
             .Write(
-                run.Out,
+                cli.Out,
                 [.. lists.SelectMany(list => list.Cells!.Rows, (list, row) => row.Append(list.Namespace).ToArray())],
-                run.Text("--format"));
+                cli.Text("--format"));
     }
 
     private sealed record Result(string Namespace, ListCells? Cells, IEnumerable<string> Lines);

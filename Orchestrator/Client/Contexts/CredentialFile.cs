@@ -10,12 +10,12 @@ internal static class CredentialFile
         Read(context, path, source, bytes => TextFile.Decode(bytes).Trim());
 
     /// <returns>null without the flag; empty for an empty path, which clears the setting</returns>
-    public static string? ReadFlag(Invocation run, string flag)
+    public static string? ReadFlag(Invocation cli, string flag)
     {
-        var path = run.Text(flag);
+        var path = cli.Text(flag);
         if (string.IsNullOrEmpty(path))
             return path;
-        var text = ReadText(run.Context, path, flag);
+        var text = ReadText(cli.Context, path, flag);
         return text.Length > 0 ? text : throw CliException.Usage($"{flag}: the file is empty");
     }
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Convergence;
 
-internal enum VerdictKind
+internal enum RolloutPhase
 {
     Waiting,
 
@@ -15,7 +15,7 @@ internal enum VerdictKind
 }
 
 /// <param name="Message">the explanation; "" if there is none</param>
-internal sealed record Verdict(VerdictKind Kind, string Message = "");
+internal sealed record RolloutState(RolloutPhase Kind, string Message = "");
 
 /// <summary>Decides when a service has converged. Tasks must stay up briefly: they may crash at startup.</summary>
 /// <param name="isRollback">the user requested the rollback, so its completion counts as success</param>
@@ -29,47 +29,47 @@ internal sealed class ConvergenceTracker(bool isRollback)
     /// <summary>The command has changed the number of replicas, which also applies during a canary stage.</summary>
     public bool AwaitsReplicas { get; init; }
 
-    public Verdict Evaluate(Observation service, ServiceProgress progress, DateTimeOffset now)
+    public RolloutState Evaluate(ServiceSnapshot service, ServiceProgress progress, DateTimeOffset now)
     {
         _steadySince = progress.IsSteady ? _steadySince ?? now : null;
         if (service.FirstRunAt is { } due)
-            return new Verdict(VerdictKind.Converged, $"the first run is scheduled for {due.UtcDateTime:u}");
+            return new RolloutState(RolloutPhase.Converged, $"the first run is scheduled for {due.UtcDateTime:u}");
         if (service.Outcome.Length > 0)
-            return JobVerdict(service);
+            return JobState(service);
         return service.UpdateState switch
         {
             "paused" when service.IsCanary && AwaitsReplicas && !ProgressEvaluator.HasAllReplicas(service) =>
-                new Verdict(VerdictKind.Waiting),
-            "paused" when service.IsCanary => new Verdict(VerdictKind.Converged, service.UpdateMessage),
-            "paused" => new Verdict(VerdictKind.Paused, $"the update is paused: {service.UpdateMessage}"),
-            "rollback_paused" => new Verdict(VerdictKind.Paused, $"the rollback is paused: {service.UpdateMessage}"),
-            "updating" or "rollback_started" => new Verdict(VerdictKind.Waiting),
+                new RolloutState(RolloutPhase.Waiting),
+            "paused" when service.IsCanary => new RolloutState(RolloutPhase.Converged, service.UpdateMessage),
+            "paused" => new RolloutState(RolloutPhase.Paused, $"the update is paused: {service.UpdateMessage}"),
+            "rollback_paused" => new RolloutState(RolloutPhase.Paused, $"the rollback is paused: {service.UpdateMessage}"),
+            "updating" or "rollback_started" => new RolloutState(RolloutPhase.Waiting),
             "rollback_completed" when progress.IsSteady && !isRollback =>
-                new Verdict(VerdictKind.RolledBack, service.UpdateMessage),
+                new RolloutState(RolloutPhase.RolledBack, service.UpdateMessage),
             // Without tasks, either no node is eligible or the leader has yet to create them.
             _ when service.IsGlobal && progress.Total == 0 && now - _steadySince < StableTime =>
-                new Verdict(VerdictKind.Waiting),
+                new RolloutState(RolloutPhase.Waiting),
             _ => Verify(progress, now),
         };
     }
 
     /// <summary>For a job, the managers report the outcome of the run.</summary>
-    private static Verdict JobVerdict(Observation service) => service.Outcome switch
+    private static RolloutState JobState(ServiceSnapshot service) => service.Outcome switch
     {
-        "open" => new Verdict(VerdictKind.Waiting),
-        "complete" => new Verdict(VerdictKind.Converged),
-        var end => new Verdict(VerdictKind.Ended, $"the job run {end}: {service.OutcomeMessage}"),
+        "open" => new RolloutState(RolloutPhase.Waiting),
+        "complete" => new RolloutState(RolloutPhase.Converged),
+        var end => new RolloutState(RolloutPhase.Ended, $"the job run {end}: {service.OutcomeMessage}"),
     };
 
-    private Verdict Verify(ServiceProgress progress, DateTimeOffset now)
+    private RolloutState Verify(ServiceProgress progress, DateTimeOffset now)
     {
         if (_steadySince is not { } since)
-            return new Verdict(VerdictKind.Waiting);
+            return new RolloutState(RolloutPhase.Waiting);
         if (progress.HasRunning && now - since < StableTime)
-            return new Verdict(VerdictKind.Verifying);
+            return new RolloutState(RolloutPhase.Verifying);
         return progress.Failed == 0
-            ? new Verdict(VerdictKind.Converged)
-            : new Verdict(VerdictKind.Ended, $"{progress.Failed} of {progress.Total} tasks failed and will not be "
+            ? new RolloutState(RolloutPhase.Converged)
+            : new RolloutState(RolloutPhase.Ended, $"{progress.Failed} of {progress.Total} tasks failed and will not be "
                 + "restarted: the restart policy allows no more attempts");
     }
 }

@@ -3,7 +3,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>Watches a service until it converges or fails, the timeout expires, or the user interrupts.</summary>
-internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printer)
+internal sealed class ConvergenceWatcher(Invocation cli, ProgressPrinter? printer)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
 
@@ -12,17 +12,17 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
     /// <inheritdoc cref="ConvergenceTracker.AwaitsReplicas"/>
     public bool AwaitsReplicas { get; init; }
 
-    public Observation? LastSeen { get; private set; }
+    public ServiceSnapshot? LastSeen { get; private set; }
 
     /// <param name="service">id or name</param>
     /// <param name="timeout">null waits indefinitely</param>
     /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
     public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
     {
-        var observer = new ServiceObserver(run, printer);
-        var failures = new FailureReporter(run, printer);
+        var observer = new ServiceObserver(cli, printer);
+        var failures = new FailureReporter(cli, printer);
         var tracker = new ConvergenceTracker(isRollback) { AwaitsReplicas = AwaitsReplicas };
-        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line))
+        var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
         {
             OutageWarnings = () => OutageWarnings.Of(LastSeen),
         };
@@ -35,8 +35,8 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
             var name = LastSeen?.Name ?? service;
-            run.Error.WriteLine("Stopped watching. The operation continues in the background.");
-            run.Error.WriteLine($"Check progress: swarmnet service ps {name}");
+            cli.Error.WriteLine("Stopped watching. The operation continues in the background.");
+            cli.Error.WriteLine($"Check progress: swarmnet service ps {name}");
             return ExitCode.Interrupted;
         }
 
@@ -44,24 +44,24 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
         {
             LastSeen = await observer.ReadAsync(service, token);
             _lastProgress = ProgressEvaluator.Evaluate(LastSeen);
-            var verdict = tracker.Evaluate(LastSeen, _lastProgress, run.Now);
-            printer?.Show(LastSeen, _lastProgress, verdict);
-            await failures.ReportAsync([new ObservedService(LastSeen, _lastProgress, verdict)], token);
-            if (verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended)
-                throw Failed(LastSeen, verdict, _lastProgress);
-            return verdict.Kind == VerdictKind.Converged;
+            var rollout = tracker.Evaluate(LastSeen, _lastProgress, cli.Now);
+            printer?.Show(LastSeen, _lastProgress, rollout);
+            await failures.ReportAsync([new ObservedService(LastSeen, _lastProgress, rollout)], token);
+            if (rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended)
+                throw Failed(LastSeen, rollout, _lastProgress);
+            return rollout.Kind == RolloutPhase.Converged;
         }
     }
 
-    public static CliException Failed(Observation service, Verdict verdict, ServiceProgress progress)
+    public static CliException Failed(ServiceSnapshot service, RolloutState rollout, ServiceProgress progress)
     {
-        var message = verdict.Kind == VerdictKind.RolledBack
-            ? $"service {service.Name} was rolled back: {verdict.Message}"
-            : $"service {service.Name}: {verdict.Message}";
-        var hint = verdict.Kind switch
+        var message = rollout.Kind == RolloutPhase.RolledBack
+            ? $"service {service.Name} was rolled back: {rollout.Message}"
+            : $"service {service.Name}: {rollout.Message}";
+        var hint = rollout.Kind switch
         {
-            VerdictKind.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
-            VerdictKind.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
+            RolloutPhase.RolledBack => $"See why the new tasks failed: swarmnet service ps {service.Name}",
+            RolloutPhase.Ended => $"See the task logs: swarmnet service logs {service.Name}\n"
                 + $"Run it again: swarmnet service update --force {service.Name}",
             _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
         };

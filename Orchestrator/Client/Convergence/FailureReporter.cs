@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>While a command waits for services, prints why their tasks fail. Each cause is printed once.</summary>
-internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
+internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
 {
     /// <summary>Keeps the URL short.</summary>
     private const int MaxServices = 50;
@@ -19,25 +19,25 @@ internal sealed class FailureReporter(Invocation run, ProgressPrinter? printer)
             .ThenByDescending(service => service.State.Tasks.Any(HasEnded)).Take(MaxServices).ToList();
         if (suspects.Count == 0)
             return;
-        var failures = await run.Api.ListFailuresAsync(suspects.Select(service => service.State.Name), ct);
+        var failures = await cli.Api.ListFailuresAsync(suspects.Select(service => service.State.Name), ct);
         var unseen = failures.Where(failure => !_fetched.Contains(failure)
             && (suspects[0].HasFailed || _counts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
-        foreach (var report in await FailureReport.ReadAsync(run.Api, unseen, ct))
+        foreach (var report in await FailureReport.ReadAsync(cli.Api, unseen, ct))
         {
             _fetched.Add(report.Failure);
             if (!_causes.Add(CauseOf(report)))
                 continue;
             _counts[report.Failure.Service] = _counts.GetValueOrDefault(report.Failure.Service) + 1;
             printer?.Erase();
-            report.WriteTo(run.Error);
-            await run.Error.FlushAsync(ct);
+            report.WriteTo(cli.Error);
+            await cli.Error.FlushAsync(ct);
         }
     }
 
     /// <summary>A deployment without problems makes no additional requests.</summary>
     private static bool MayBeFailing(ObservedService service) => service.HasFailed
-        || (service.Verdict.Kind == VerdictKind.Waiting
-            && (service.State.IsHeld || service.State.UpdateState == "rollback_started"
+        || (service.Rollout.Kind == RolloutPhase.Waiting
+            && (service.State.WaitsForJob || service.State.UpdateState == "rollback_started"
                 || service.State.Tasks.Any(task => task.Reason.Length > 0 || HasEnded(task))));
 
     private static bool HasEnded(ObservedTask task) => task.State is "failed" or "rejected" or "complete";

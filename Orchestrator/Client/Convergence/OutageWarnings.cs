@@ -6,7 +6,7 @@ internal static class OutageWarnings
     private const int MaxNamed = 5;
 
     /// <summary>Lists replicas whose new task waits to start: the old one may have stopped unobserved.</summary>
-    public static IEnumerable<string> Of(Observation? service)
+    public static IEnumerable<string> Of(ServiceSnapshot? service)
     {
         if (service is not { UpdateState: "updating" or "rollback_started" })
             yield break;

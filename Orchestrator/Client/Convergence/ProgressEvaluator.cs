@@ -20,7 +20,7 @@ internal static class ProgressEvaluator
     /// <summary>The state's position in the task lifecycle; −1 for states that no longer count.</summary>
     public static int Rank(string state) => Array.IndexOf(Lifecycle, state);
 
-    public static ServiceProgress Evaluate(Observation service)
+    public static ServiceProgress Evaluate(ServiceSnapshot service)
     {
         // A slot with a desired task has not ended, even if IsCounted omits that task (its node is down or unknown).
         var slotsWithDesiredTask = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task))
@@ -43,13 +43,13 @@ internal static class ProgressEvaluator
             service.IsJob || IsDesired(task) || (HasEnded(service, task) && !slotsWithDesiredTask.Contains(task.Slot));
     }
 
-    private static IEnumerable<List<ObservedTask>> TasksBySlot(Observation service) => service.Tasks
+    private static IEnumerable<List<ObservedTask>> TasksBySlot(ServiceSnapshot service) => service.Tasks
         .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsCounted(service, task))
         .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
         .OrderBy(group => group.Key, StringComparer.Ordinal).Select(CurrentTaskFirst);
 
     /// <summary>For a canary update: whether every replica has started, and every replaced task has stopped.</summary>
-    public static bool HasAllReplicas(Observation service)
+    public static bool HasAllReplicas(ServiceSnapshot service)
     {
         var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsCounted(service, task)).ToList();
         var filledSlots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
@@ -65,7 +65,7 @@ internal static class ProgressEvaluator
     }
 
     /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
-    private static bool IsCounted(Observation service, ObservedTask task) =>
+    private static bool IsCounted(ServiceSnapshot service, ObservedTask task) =>
         task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
         || (!service.IsGlobal && Rank(task.State) > Running);
 
@@ -78,18 +78,18 @@ internal static class ProgressEvaluator
     /// <summary>The task should run or complete, rather than shut down.</summary>
     private static bool IsDesired(ObservedTask task) => IsAtMost(task.DesiredState, Complete);
 
-    private static bool IsUnfinishedOnLiveNode(Observation service, ObservedTask task) =>
+    private static bool IsUnfinishedOnLiveNode(ServiceSnapshot service, ObservedTask task) =>
         service.Nodes.ContainsKey(task.NodeId) && IsAtMost(task.State, Running);
 
     private static bool IsAtMost(string state, int maxRank) => Array.IndexOf(Lifecycle, state, 0, maxRank + 1) >= 0;
 
     /// <summary>Whether the slot's last task has exited and will not be replaced. After a rollback, the exited task may
     /// be an old task of the restored spec, so the slot has not ended while a task of another spec is in it.</summary>
-    private static bool HasEnded(Observation service, ObservedTask last) =>
+    private static bool HasEnded(ServiceSnapshot service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
         && !service.Outdated.Any(task => task.Slot == last.Slot && IsDesired(task));
 
-    private static bool IsDone(Observation service, List<ObservedTask> tasks) => service.IsJob
+    private static bool IsDone(ServiceSnapshot service, List<ObservedTask> tasks) => service.IsJob
         ? tasks.Any(task => task.State == "complete")
         : tasks[0].State == "running" || (tasks[0].State == "complete" && HasEnded(service, tasks[0]));
 
@@ -102,11 +102,11 @@ internal static class ProgressEvaluator
             bars.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(i - occupied) ?? ""));
     }
 
-    private static string SlotLabel(Observation service, ObservedTask task, int index, int total) => service.IsGlobal
+    private static string SlotLabel(ServiceSnapshot service, ObservedTask task, int index, int total) => service.IsGlobal
         ? service.Nodes.GetValueOrDefault(task.NodeId, task.NodeId.Length == 0 ? "no node yet" : task.NodeId)
         : $"{index + 1}/{Math.Max(total, index + 1)}";
 
-    private static SlotProgress Describe(string label, Observation service, List<ObservedTask> tasks)
+    private static SlotProgress Describe(string label, ServiceSnapshot service, List<ObservedTask> tasks)
     {
         var current = tasks[0];
         if (IsDone(service, tasks))

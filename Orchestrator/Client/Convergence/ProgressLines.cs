@@ -18,10 +18,10 @@ internal static class ProgressLines
     private const string Reset = "\e[0m";
 
     public static IReadOnlyList<string> Render(
-        Observation service, ServiceProgress progress, Verdict verdict, LineStyle style)
+        ServiceSnapshot service, ServiceProgress progress, RolloutState rollout, LineStyle style)
     {
         if (service.FirstRunAt is not null)
-            return [verdict.Message];
+            return [rollout.Message];
         var isSummary = progress.Slots.Count > style.MaxSlots;
         var slots = isSummary ? progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxErrors) : progress.Slots;
         var noun = service.IsJob ? "tasks completed" : "tasks";
@@ -29,27 +29,27 @@ internal static class ProgressLines
         if (service.UpdateState is "rollback_started")
             lines.Add($"rollback: {service.UpdateMessage}");
         // The update waits for a job, has a canary analysis, or has no task that ran the new version.
-        if (service.IsHeld || service.IsAnalyzed || service.IsUnverified)
+        if (service.WaitsForJob || service.IsAnalyzed || service.IsUnverified)
             lines.Add(service.UpdateMessage);
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);
         lines.AddRange(slots.Select(slot => Line(slot, width, style)));
         // An old task may stay beside its canary.
         if (progress.Stopping > 0 && progress.Done >= progress.Total && !service.IsAnalyzed && !service.IsCanary)
             lines.Add($"still stopping: {progress.Stopping} {(progress.Stopping == 1 ? "task" : "tasks")}");
-        if (FinalLine(service, progress, verdict) is { } finalLine)
+        if (FinalLine(service, progress, rollout) is { } finalLine)
             lines.Add(finalLine);
         return lines.Select(line => Truncate(line, style)).ToList();
     }
 
-    private static string? FinalLine(Observation service, ServiceProgress progress, Verdict verdict) =>
-        verdict.Kind switch
+    private static string? FinalLine(ServiceSnapshot service, ServiceProgress progress, RolloutState rollout) =>
+        rollout.Kind switch
     {
-        VerdictKind.Verifying => "verify: waiting to confirm that tasks are stable",
-        VerdictKind.Converged when verdict.Message.Length > 0 => verdict.Message,
-        VerdictKind.Converged when progress.HasRunning || progress.Total == 0 =>
+        RolloutPhase.Verifying => "verify: waiting to confirm that tasks are stable",
+        RolloutPhase.Converged when rollout.Message.Length > 0 => rollout.Message,
+        RolloutPhase.Converged when progress.HasRunning || progress.Total == 0 =>
             $"verify: service {service.Name} converged",
-        VerdictKind.Converged => $"verify: service {service.Name} completed",
-        VerdictKind.Waiting or VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended => null,
+        RolloutPhase.Converged => $"verify: service {service.Name} completed",
+        RolloutPhase.Waiting or RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended => null,
     };
 
     public static string Line(SlotProgress slot, int width, LineStyle style)

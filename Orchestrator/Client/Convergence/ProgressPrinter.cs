@@ -19,8 +19,8 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
         return new LineStyle(true, context.ErrorIsColoured, Math.Clamp(height - 4, 1, 20), width);
     }
 
-    public void Show(Observation service, ServiceProgress progress, Verdict verdict) =>
-        Show(ProgressLines.Render(service, progress, verdict, style));
+    public void Show(ServiceSnapshot service, ServiceProgress progress, RolloutState rollout) =>
+        Show(ProgressLines.Render(service, progress, rollout, style));
 
     public void Show(IReadOnlyList<ObservedService> stack) => Show(StackLines.Render(stack, style));
 

@@ -7,7 +7,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>Polls services and their tasks while the CLI waits for them to converge.</summary>
-internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
+internal sealed class ServiceObserver(Invocation cli, ProgressPrinter? printer)
 {
     private const int PollsBetweenNodeLists = 5;
 
@@ -18,17 +18,17 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
     private IReadOnlyList<NodeDto> _nodes = [];
     private int _polls;
 
-    public async Task<Observation> ReadAsync(string id, CancellationToken ct)
+    public async Task<ServiceSnapshot> ReadAsync(string id, CancellationToken ct)
     {
-        var service = await run.Api.GetServiceAsync(id, ct);
+        var service = await cli.Api.GetServiceAsync(id, ct);
         var tasks = await ReadTasksAsync(new("service", service.Id), ct);
         return Observe(service, tasks.Current, tasks.Outdated);
     }
 
-    public async Task<IReadOnlyList<Observation>> ReadAllAsync(
+    public async Task<IReadOnlyList<ServiceSnapshot>> ReadAllAsync(
         KeyValuePair<string, string> labelFilter, CancellationToken ct)
     {
-        var services = await run.Api.ListServicesAsync(FilterSyntax.ToJson([labelFilter]), withStatus: false, ct);
+        var services = await cli.Api.ListServicesAsync(FilterSyntax.ToJson([labelFilter]), withStatus: false, ct);
         var tasks = await ReadTasksAsync(labelFilter, ct);
         var current = tasks.Current.ToLookup(task => task.ServiceId);
         var outdated = tasks.Outdated.ToLookup(task => task.ServiceId);
@@ -38,11 +38,11 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
     private async Task<TaskLists> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
     {
         // Read the outdated tasks first. In the other order, both a task and its replacement could be missed.
-        var outdated = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
-        var current = await run.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
+        var outdated = await cli.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
+        var current = await cli.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
         ShowWarnings(current);
         if (_polls % PollsBetweenNodeLists == 0)
-            _nodes = await run.Api.ListNodesAsync(null, ct);
+            _nodes = await cli.Api.ListNodesAsync(null, ct);
         _polls++;
         return new TaskLists(current, [.. outdated.ExceptBy(current.Select(task => task.Id), task => task.Id)]);
     }
@@ -50,17 +50,17 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
     /// <summary>Shows new task warnings. A node may find image problems that the managers could not see.</summary>
     private void ShowWarnings(IEnumerable<TaskDto> tasks)
     {
-        var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(run.ShownWarnings).ToList();
+        var warnings = tasks.SelectMany(task => task.Status.Warnings ?? []).Except(cli.ShownWarnings).ToList();
         if (warnings.Count == 0)
             return;
         printer?.Erase();
-        ServiceUpdateCalls.Warn(run, warnings);
+        ServiceUpdateCalls.Warn(cli, warnings);
     }
 
-    private Observation Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated) =>
+    private ServiceSnapshot Observe(ServiceDto service, IReadOnlyList<TaskDto> tasks, IEnumerable<TaskDto> outdated) =>
         Combine(service, tasks, _nodes) with { Outdated = [.. outdated.Select(Observe)] };
 
-    internal static Observation Combine(ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
+    internal static ServiceSnapshot Combine(ServiceDto service, IReadOnlyList<TaskDto> tasks, IReadOnlyList<NodeDto> nodes)
     {
         var mode = service.Spec.Mode;
         var (kind, desired) = mode switch
@@ -72,7 +72,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         };
         var iteration = service.JobStatus?.JobIteration.Index;
         var currentRun = service.JobStatus?.Runs is [.., var newest] && newest.Number == iteration ? newest : null;
-        return new Observation(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
+        return new ServiceSnapshot(service.Spec.Name ?? service.Id, kind, (int)Math.Min(desired, int.MaxValue))
         {
             UpdateState = service.UpdateStatus?.State ?? "",
             UpdateMessage = service.UpdateStatus?.Message ?? "",

@@ -1,11 +1,11 @@
 namespace Orchestrator.Client.Convergence;
 
 /// <summary>A snapshot of a stack's service, with its rollout's progress and state (the verdict).</summary>
-internal sealed record ObservedService(Observation State, ServiceProgress Progress, Verdict Verdict)
+internal sealed record ObservedService(ServiceSnapshot State, ServiceProgress Progress, RolloutState Rollout)
 {
-    public bool IsConverged => Verdict.Kind == VerdictKind.Converged;
+    public bool IsConverged => Rollout.Kind == RolloutPhase.Converged;
 
-    public bool HasFailed => Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended;
+    public bool HasFailed => Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack or RolloutPhase.Ended;
 }
 
 /// <summary>Renders a stack's progress as lines of text. Pure.</summary>
@@ -29,16 +29,16 @@ internal static class StackLines
 
     private static IEnumerable<string> LinesOf(ObservedService service, LineStyle style)
     {
-        var (state, progress, verdict) = service;
+        var (state, progress, rollout) = service;
         yield return state.FirstRunAt is not null // a scheduled job that has not run yet
-            ? $"{state.Name}: {verdict.Message}"
-            : $"{state.Name}: {progress.Done} out of {progress.Total} tasks" + (verdict.Kind switch
+            ? $"{state.Name}: {rollout.Message}"
+            : $"{state.Name}: {progress.Done} out of {progress.Total} tasks" + (rollout.Kind switch
             {
-                VerdictKind.Verifying => ", waiting to confirm that tasks are stable",
-                VerdictKind.Converged when state.IsUnverified => $", {state.UpdateMessage}",
-                VerdictKind.Converged => state.IsJob ? " completed" : ", converged",
+                RolloutPhase.Verifying => ", waiting to confirm that tasks are stable",
+                RolloutPhase.Converged when state.IsUnverified => $", {state.UpdateMessage}",
+                RolloutPhase.Converged => state.IsJob ? " completed" : ", converged",
                 _ when state.UpdateState == "rollback_started" => $", rolling back: {state.UpdateMessage}",
-                _ when state.IsHeld || state.IsAnalyzed => $", {state.UpdateMessage}", // awaits a job or an analysis
+                _ when state.WaitsForJob || state.IsAnalyzed => $", {state.UpdateMessage}", // awaits a job or an analysis
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))

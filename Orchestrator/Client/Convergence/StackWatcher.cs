@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Convergence;
 
 /// <summary>Watches a stack until it converges or fails, the timeout expires, or the user interrupts.</summary>
 /// <param name="label">a label filter that selects the stack's services</param>
-internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<string, string> label)
+internal sealed class StackWatcher(Invocation cli, string stack, KeyValuePair<string, string> label)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
@@ -31,9 +31,9 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         var trackers = services.ToImmutableSortedDictionary(
             name => name, name => new ConvergenceTracker(isRollback: unchanged.Contains(name)), StringComparer.Ordinal);
-        var observer = new ServiceObserver(run, printer);
-        var failures = new FailureReporter(run, printer);
-        var poller = new Poller(run.Context.Clock, Period, line => printer?.Note(line))
+        var observer = new ServiceObserver(cli, printer);
+        var failures = new FailureReporter(cli, printer);
+        var poller = new Poller(cli.Context.Clock, Period, line => printer?.Note(line))
         {
             OutageWarnings = () => _last.SelectMany(service => OutageWarnings.Of(service.State)),
         };
@@ -45,8 +45,8 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
-            run.Error.WriteLine("Stopped watching. The deployment continues in the background.");
-            run.Error.WriteLine($"Check progress: swarmnet stack ps {stack}");
+            cli.Error.WriteLine("Stopped watching. The deployment continues in the background.");
+            cli.Error.WriteLine($"Check progress: swarmnet stack ps {stack}");
             return ExitCode.Interrupted;
         }
 
@@ -54,22 +54,22 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         {
             // Read the status first, so that the services read afterwards explain its outcome.
             _leaderStatus = Revision is { } number ? await ReadStatusAsync(number, token) : null;
-            var seen = (await observer.ReadAllAsync(label, token))
+            var observed = (await observer.ReadAllAsync(label, token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
-            var removedName = trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name));
+            var removedName = trackers.Keys.FirstOrDefault(name => !observed.ContainsKey(name));
             if (_leaderStatus?.State == DeploymentStatusDto.Superseded)
                 throw Superseded(removedName);
             if (_leaderStatus is null && removedName is not null)
                 throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
-            _last = [.. trackers.Where(pair => seen.ContainsKey(pair.Key))
-                .Select(pair => Evaluate(seen[pair.Key], pair.Value))];
+            _last = [.. trackers.Where(pair => observed.ContainsKey(pair.Key))
+                .Select(pair => Evaluate(observed[pair.Key], pair.Value))];
             printer?.Show(_last);
             await failures.ReportAsync(_last, token);
             if (_leaderStatus is null)
                 return _last.Any(service => service.HasFailed) ? throw Failed() : _last.All(item => item.IsConverged);
             if (_leaderStatus.State == DeploymentStatusDto.Failed)
                 throw Failed();
-            ServiceUpdateCalls.Warn(run, _leaderStatus.Warnings);
+            ServiceUpdateCalls.Warn(cli, _leaderStatus.Warnings);
             return _leaderStatus.State != DeploymentStatusDto.Running;
         }
     }
@@ -78,7 +78,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     {
         try
         {
-            return await run.Api.GetDeploymentAsync(stack, number, ct);
+            return await cli.Api.GetDeploymentAsync(stack, number, ct);
         }
         catch (CliException e) when (e.Status == 404)
         {
@@ -92,13 +92,13 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         removed is null ? null : $"service {removed} was removed during the deployment",
         $"Nothing further is pruned. See: swarmnet stack history {stack}");
 
-    private ObservedService Evaluate(Observation seen, ConvergenceTracker tracker)
+    private ObservedService Evaluate(ServiceSnapshot observed, ConvergenceTracker tracker)
     {
-        var progress = ProgressEvaluator.Evaluate(seen);
-        var verdict = tracker.Evaluate(seen, progress, run.Now);
-        if (_leaderStatus?.State == DeploymentStatusDto.Succeeded && verdict.Kind != VerdictKind.Converged)
-            verdict = new Verdict(VerdictKind.Converged);
-        return new ObservedService(seen, progress, verdict);
+        var progress = ProgressEvaluator.Evaluate(observed);
+        var rollout = tracker.Evaluate(observed, progress, cli.Now);
+        if (_leaderStatus?.State == DeploymentStatusDto.Succeeded && rollout.Kind != RolloutPhase.Converged)
+            rollout = new RolloutState(RolloutPhase.Converged);
+        return new ObservedService(observed, progress, rollout);
     }
 
     /// <summary>A failed service ends the wait: the others continue, but may wait for it forever.</summary>
@@ -107,7 +107,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         CliException[] failed =
         [
             .. _last.Where(service => service.HasFailed)
-                .Select(service => ConvergenceWatcher.Failed(service.State, service.Verdict, service.Progress)),
+                .Select(service => ConvergenceWatcher.Failed(service.State, service.Rollout, service.Progress)),
         ];
         var undo = $"Undo the whole deployment: swarmnet stack rollback {stack}";
         if (failed.Length == 0)
@@ -115,9 +115,9 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
                 ExitCode.NotConverged, SanitizedText.Of(_leaderStatus!.Message ?? ""), null,
                 $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
         foreach (var failure in failed[..^1])
-            run.Hints.Apply(failure).WriteTo(run.Error);
+            cli.Hints.Apply(failure).WriteTo(cli.Error);
         var last = failed[^1];
-        if (!IsDeployment || !_last.Any(item => item.Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack))
+        if (!IsDeployment || !_last.Any(item => item.Rollout.Kind is RolloutPhase.Paused or RolloutPhase.RolledBack))
             return last;
         return new CliException(last.ExitCode, last.Message, last.Where, $"{last.Fix}\n{undo}");
     }
@@ -128,9 +128,9 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         var waiting = _last.Where(service => !service.IsConverged).ToList();
         var count = _last.Count == 0 ? "" : $": {_last.Count - waiting.Count} of {_last.Count} services converged";
         var details = new List<string>();
-        foreach (var (seen, progress, _) in waiting)
+        foreach (var (observed, progress, _) in waiting)
         {
-            details.Add($"{seen.Name}: {progress.Done} of {progress.Total} tasks");
+            details.Add($"{observed.Name}: {progress.Done} of {progress.Total} tasks");
             if (ConvergenceWatcher.Reasons(progress) is { } reasons)
                 details.AddRange(reasons.Split('\n').Select(reason => $"  {reason}"));
         }

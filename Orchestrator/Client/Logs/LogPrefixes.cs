@@ -5,7 +5,7 @@ using Orchestrator.Client.Commands.Tasks;
 namespace Orchestrator.Client.Logs;
 
 /// <summary>Builds the prefix of each line: <c>web.2.x1y2z3@node1    | </c>. Names are cached.</summary>
-internal sealed class LogPrefixes(Invocation run)
+internal sealed class LogPrefixes(Invocation cli)
 {
     private const string Reset = "\e[0m";
 
@@ -21,9 +21,9 @@ internal sealed class LogPrefixes(Invocation run)
     {
         foreach (var service in services)
             _services[service.Id] = service.Spec.Name ?? service.Id;
-        foreach (var node in await run.Api.ListNodesAsync(null, ct))
+        foreach (var node in await cli.Api.ListNodesAsync(null, ct))
             _nodes[node.Id] = NameSearch.NameOf(node);
-        foreach (var task in await run.Api.ListTasksAsync(
+        foreach (var task in await cli.Api.ListTasksAsync(
             [.. services.Select(service => KeyValuePair.Create("service", service.Id))], ct))
             _labels[task.Id] = LabelOf(task);
         _width = _labels.Values.Select(label => label.Length).DefaultIfEmpty().Max();
@@ -37,7 +37,7 @@ internal sealed class LogPrefixes(Invocation run)
             label = $"{label}/{line.Container}";
         _width = Math.Max(_width, label.Length);
         var text = label.PadRight(_width) + " | ";
-        return run.Context.OutIsColoured ? ColourOf(line.TaskId + line.Container) + text + Reset : text;
+        return cli.Context.OutIsColoured ? ColourOf(line.TaskId + line.Container) + text + Reset : text;
     }
 
     private static string ColourOf(string taskId) => Colours[StableHash(taskId) % Colours.Length];
@@ -48,9 +48,9 @@ internal sealed class LogPrefixes(Invocation run)
     {
         try
         {
-            var task = await run.Api.GetTaskAsync(line.TaskId, ct);
+            var task = await cli.Api.GetTaskAsync(line.TaskId, ct);
             if (task.NodeId is { Length: > 0 } nodeId && !_nodes.ContainsKey(nodeId))
-                _nodes[nodeId] = NameSearch.NameOf(await run.Api.GetNodeAsync(nodeId, ct));
+                _nodes[nodeId] = NameSearch.NameOf(await cli.Api.GetNodeAsync(nodeId, ct));
             return LabelOf(task);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
@@ -63,10 +63,10 @@ internal sealed class LogPrefixes(Invocation run)
     private string LabelOf(TaskDto task)
     {
         var slot = TextFormat.Slot(task) ?? TextFormat.Id(task.NodeId ?? "", inFull: false);
-        var id = run.IsOn("--no-task-ids") ? "" : "." + TextFormat.Id(task.Id, run.IsOn("--no-trunc"));
+        var id = cli.IsOn("--no-task-ids") ? "" : "." + TextFormat.Id(task.Id, cli.IsOn("--no-trunc"));
         return $"{Name(_services, task.ServiceId ?? "")}.{slot}{id}@{Name(_nodes, task.NodeId ?? "")}";
     }
 
     private string Name(Dictionary<string, string> names, string id) =>
-        run.IsOn("--no-resolve") ? TextFormat.Id(id, run.IsOn("--no-trunc")) : names.GetValueOrDefault(id, id);
+        cli.IsOn("--no-resolve") ? TextFormat.Id(id, cli.IsOn("--no-trunc")) : names.GetValueOrDefault(id, id);
 }

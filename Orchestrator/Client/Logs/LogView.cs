@@ -31,59 +31,59 @@ internal static class LogView
     ];
 
     public static async Task<int> ShowAsync(
-        Invocation run, LogTarget target, LogSelection selection, IReadOnlyList<ServiceDto> services,
+        Invocation cli, LogTarget target, LogSelection selection, IReadOnlyList<ServiceDto> services,
         CancellationToken ct)
     {
         if (selection.SelectsContainers)
-            await run.Api.RequirePodsAsync(selection.AllContainers ? AllContainers : ContainerFlag.Name, ct);
+            await cli.Api.RequirePodsAsync(selection.AllContainers ? AllContainers : ContainerFlag.Name, ct);
         var isTerminal = !selection.SelectsContainers && services is [{ Spec.TaskTemplate.ContainerSpec.Tty: true }];
-        var prefixes = run.IsOn("--raw") || isTerminal ? null : new LogPrefixes(run);
+        var prefixes = cli.IsOn("--raw") || isTerminal ? null : new LogPrefixes(cli);
         if (prefixes is not null)
             await prefixes.LoadAsync(services, ct);
-        await using var stream = await run.Api.StreamLogsAsync(target, selection, details: prefixes is not null, ct);
-        await run.Out.FlushAsync(ct);
+        await using var stream = await cli.Api.StreamLogsAsync(target, selection, details: prefixes is not null, ct);
+        await cli.Out.FlushAsync(ct);
         if (isTerminal)
         {
             // TTY output is not multiplexed, so it is copied unchanged.
-            await using var output = run.Context.OpenOutput();
+            await using var output = cli.Context.OpenOutput();
             await stream.CopyToAsync(output, ct);
         }
         else
-            await PrintAsync(run, LogFrameReader.ReadAsync(stream, ct), prefixes, ct);
+            await PrintAsync(cli, LogFrameReader.ReadAsync(stream, ct), prefixes, ct);
         return ExitCode.Ok;
     }
 
     /// <summary>Parses the flags. Call it first, so that invalid flags fail before any request.</summary>
-    public static LogSelection Selection(Invocation run)
+    public static LogSelection Selection(Invocation cli)
     {
-        if (run.IsOn("--follow") && run.Text("--until") is not null)
+        if (cli.IsOn("--follow") && cli.Text("--until") is not null)
             throw CliException.Usage("--follow and --until cannot be used together", null, "Remove one of them.");
-        if (run.IsOn(AllContainers) && run.Has(ContainerFlag.Name))
+        if (cli.IsOn(AllContainers) && cli.Has(ContainerFlag.Name))
             throw CliException.Usage($"{ContainerFlag.Name} and {AllContainers} are mutually exclusive");
         return new LogSelection(
-            Follow: run.IsOn("--follow"),
-            Since: ParseTime(run, "--since"),
-            Until: ParseTime(run, "--until"),
-            Grep: run.Text("--grep"),
-            Regex: run.Text("--regex"),
-            Timestamps: run.IsOn("--timestamps"),
-            Tail: run.Text("--tail") is { } tail ? run.Read("--tail", tail, ParseTail) : All)
+            Follow: cli.IsOn("--follow"),
+            Since: ParseTime(cli, "--since"),
+            Until: ParseTime(cli, "--until"),
+            Grep: cli.Text("--grep"),
+            Regex: cli.Text("--regex"),
+            Timestamps: cli.IsOn("--timestamps"),
+            Tail: cli.Text("--tail") is { } tail ? cli.Read("--tail", tail, ParseTail) : All)
         {
-            Container = run.Text(ContainerFlag.Name) is { Length: > 0 } container ? container : null,
-            AllContainers = run.IsOn(AllContainers),
+            Container = cli.Text(ContainerFlag.Name) is { Length: > 0 } container ? container : null,
+            AllContainers = cli.IsOn(AllContainers),
         };
     }
 
-    private static string? ParseTime(Invocation run, string flag) =>
-        run.Text(flag) is { } time ? run.Read(flag, time, text => TimeSyntax.ParseSince(text, run.Now)) : null;
+    private static string? ParseTime(Invocation cli, string flag) =>
+        cli.Text(flag) is { } time ? cli.Read(flag, time, text => TimeSyntax.ParseSince(text, cli.Now)) : null;
 
     private static string ParseTail(string text) => text == All ? All : Numbers.Text(Invocation.ParseCount(text));
 
     private static async Task PrintAsync(
-        Invocation run, IAsyncEnumerable<ReceivedLogLine> frames, LogPrefixes? prefixes, CancellationToken ct)
+        Invocation cli, IAsyncEnumerable<ReceivedLogLine> frames, LogPrefixes? prefixes, CancellationToken ct)
     {
-        var flush = run.IsOn("--follow") || run.Context.OutIsTerminal;
-        await using var output = new LogOutput(run.Context);
+        var flush = cli.IsOn("--follow") || cli.Context.OutIsTerminal;
+        await using var output = new LogOutput(cli.Context);
         await foreach (var frame in frames.WithCancellation(ct))
         {
             var stream = await output.SelectAsync(error: frame.Stream != ReceivedStream.Out, ct);
@@ -95,8 +95,8 @@ internal static class LogView
             var text = frame.Text;
             if (prefixes is not null)
             {
-                var line = LogLineParser.Parse(text, run.IsOn("--timestamps"));
-                await stream.WriteAsync(Encoding.UTF8.GetBytes(await PrefixAsync(run, line, prefixes, ct)), ct);
+                var line = LogLineParser.Parse(text, cli.IsOn("--timestamps"));
+                await stream.WriteAsync(Encoding.UTF8.GetBytes(await PrefixAsync(cli, line, prefixes, ct)), ct);
                 text = line.Message;
             }
             await stream.WriteAsync(text, ct);
@@ -108,10 +108,10 @@ internal static class LogView
     }
 
     private static async Task<string> PrefixAsync(
-        Invocation run, ParsedLine line, LogPrefixes prefixes, CancellationToken ct)
+        Invocation cli, ParsedLine line, LogPrefixes prefixes, CancellationToken ct)
     {
         var time = line.Time.Length > 0 ? line.Time + " " : "";
-        var details = run.IsOn("--details") && line.Details.Length > 0 ? line.Details + " " : "";
+        var details = cli.IsOn("--details") && line.Details.Length > 0 ? line.Details + " " : "";
         return $"{time}{await prefixes.GetAsync(line, ct)}{details}";
     }
 }

@@ -22,25 +22,25 @@ internal static class ContainerFlags
         Flag.List("--cap-drop", "Linux capability to drop"),
     ];
 
-    public static void Apply(Invocation run, ServiceSpecDto spec)
+    public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
         var container = spec.Container();
-        if (run.Text("--entrypoint") is { } entrypoint)
-            container.Command = run.Read("--entrypoint", entrypoint, ShellWords.Split);
-        container.Hostname = run.Text("--hostname") ?? container.Hostname;
-        container.StopSignal = run.Text("--stop-signal") ?? container.StopSignal;
-        container.User = run.Text("--user") ?? container.User;
-        container.Dir = run.Text("--workdir") ?? container.Dir;
-        container.StopGracePeriod = run.Parse("--stop-grace-period", DurationSyntax.ParseNanoseconds)
+        if (cli.Text("--entrypoint") is { } entrypoint)
+            container.Command = cli.Read("--entrypoint", entrypoint, ShellWords.Split);
+        container.Hostname = cli.Text("--hostname") ?? container.Hostname;
+        container.StopSignal = cli.Text("--stop-signal") ?? container.StopSignal;
+        container.User = cli.Text("--user") ?? container.User;
+        container.Dir = cli.Text("--workdir") ?? container.Dir;
+        container.StopGracePeriod = cli.Parse("--stop-grace-period", DurationSyntax.ParseNanoseconds)
             ?? container.StopGracePeriod;
-        container.OomScoreAdj = run.Parse("--oom-score-adj", ParseScore) ?? container.OomScoreAdj;
-        if (run.Has("--init"))
-            container.Init = run.IsOn("--init");
-        if (run.Has("--read-only"))
-            container.ReadOnly = run.IsOn("--read-only");
-        if (run.Has("--tty"))
-            container.Tty = run.IsOn("--tty");
-        ApplyCapabilities(run, container);
+        container.OomScoreAdj = cli.Parse("--oom-score-adj", ParseScore) ?? container.OomScoreAdj;
+        if (cli.Has("--init"))
+            container.Init = cli.IsOn("--init");
+        if (cli.Has("--read-only"))
+            container.ReadOnly = cli.IsOn("--read-only");
+        if (cli.Has("--tty"))
+            container.Tty = cli.IsOn("--tty");
+        ApplyCapabilities(cli, container);
     }
 
     private static long ParseScore(string text) =>
@@ -49,10 +49,10 @@ internal static class ContainerFlags
             : throw new FormatException($"\"{text}\" is not a number from -1000 to 1000");
 
     /// <summary>Adding a capability removes it from the drop list, and vice versa.</summary>
-    private static void ApplyCapabilities(Invocation run, ContainerSpecDto container)
+    private static void ApplyCapabilities(Invocation cli, ContainerSpecDto container)
     {
-        var added = run.List("--cap-add").Select(name => SecurityOptions.NormalizeCapability(name.Trim())).ToList();
-        var dropped = run.List("--cap-drop").Select(name => SecurityOptions.NormalizeCapability(name.Trim())).ToList();
+        var added = cli.List("--cap-add").Select(name => SecurityOptions.NormalizeCapability(name.Trim())).ToList();
+        var dropped = cli.List("--cap-drop").Select(name => SecurityOptions.NormalizeCapability(name.Trim())).ToList();
         if (added.Count == 0 && dropped.Count == 0)
             return;
         if (added.Intersect(dropped, StringComparer.Ordinal).FirstOrDefault() is { } both)

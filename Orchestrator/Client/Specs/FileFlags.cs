@@ -25,19 +25,19 @@ internal static class FileFlags
         Flag.List("--config-rm", "Remove a config by its name, or one variable by env=NAME", "config"),
     ];
 
-    public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    public static async Task UpdateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
         var container = spec.Container();
-        container.Secrets = Without(run, "--secret-rm", container.Secrets);
-        container.Configs = Without(run, "--config-rm", container.Configs);
-        await AddAsync(run, run, "-add", container, ct);
+        container.Secrets = Without(cli, "--secret-rm", container.Secrets);
+        container.Configs = Without(cli, "--config-rm", container.Configs);
+        await AddAsync(cli, cli, "-add", container, ct);
     }
 
-    private static IReadOnlyList<T>? Without<T>(Invocation run, string flag, IReadOnlyList<T>? files)
+    private static IReadOnlyList<T>? Without<T>(Invocation cli, string flag, IReadOnlyList<T>? files)
         where T : INamedFile
     {
-        var names = run.List(flag);
-        ListFlag.WarnIfMissing(run, flag, names.Where(name => files?.Any(file => Matches(name, file)) != true));
+        var names = cli.List(flag);
+        ListFlag.WarnIfMissing(cli, flag, names.Where(name => files?.Any(file => Matches(name, file)) != true));
         return names.Count == 0 || files is null
             ? files
             : [.. files.Where(file => !names.Any(name => Matches(name, file)))];
@@ -47,20 +47,20 @@ internal static class FileFlags
         ? file.File?.Name == PodNames.VariableTarget + variable
         : file.Name == text;
 
-    /// <param name="flags">provides the flag values; <paramref name="run"/> provides the API client</param>
+    /// <param name="flags">provides the flag values; <paramref name="cli"/> provides the API client</param>
     public static async Task AddAsync(
-        Invocation run, Invocation flags, string suffix, ContainerSpecDto container, CancellationToken ct)
+        Invocation cli, Invocation flags, string suffix, ContainerSpecDto container, CancellationToken ct)
     {
         var secrets = flags.ParseEach($"--secret{suffix}", FileSyntax.Parse<SecretReferenceDto>);
         var configs = flags.ParseEach($"--config{suffix}", FileSyntax.Parse<ConfigReferenceDto>);
         string[] missing =
         [
-            .. await FindAsync(run, TaskFileClient.Secret, secrets, ct),
-            .. await FindAsync(run, TaskFileClient.Config, configs, ct),
+            .. await FindAsync(cli, SecretOrConfigClient.Secret, secrets, ct),
+            .. await FindAsync(cli, SecretOrConfigClient.Config, configs, ct),
         ];
         if (missing.Length > 0)
             throw new CliException(
-                ExitCode.NotFound, $"not found: {string.Join(", ", missing)}", $"at {run.Address}",
+                ExitCode.NotFound, $"not found: {string.Join(", ", missing)}", $"at {cli.Address}",
                 $"List them: swarmnet {missing[0].Split(' ')[0]} ls");
         container.Secrets = With(container.Secrets, secrets);
         container.Configs = With(container.Configs, configs);
@@ -69,12 +69,12 @@ internal static class FileFlags
     /// <summary>Looks up and sets the ID of each reference.</summary>
     /// <returns>the missing objects, such as <c>secret db_password</c></returns>
     private static async Task<IEnumerable<string>> FindAsync(
-        Invocation run, ArgumentKind kind, IReadOnlyList<INamedFile> files, CancellationToken ct)
+        Invocation cli, ArgumentKind kind, IReadOnlyList<INamedFile> files, CancellationToken ct)
     {
         if (files.Count == 0)
             return [];
         var filters = FilterSyntax.ToJson([.. files.Select(file => KeyValuePair.Create("names", file.Name!))]);
-        var ids = (await run.Api.ListFilesAsync(kind, filters, ct))
+        var ids = (await cli.Api.ListFilesAsync(kind, filters, ct))
             .ToDictionary(file => file.Spec.Name ?? "", file => file.Id, StringComparer.Ordinal);
         foreach (var file in files)
             file.Id = ids.GetValueOrDefault(file.Name!);

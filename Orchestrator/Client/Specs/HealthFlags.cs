@@ -23,10 +23,10 @@ internal static class HealthFlags
         Flag.Switch("--no-healthcheck", "Disable the image's health check"),
     ];
 
-    public static void Apply(Invocation run, ServiceSpecDto spec)
+    public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
-        var given = SettingFlags.Where(run.Has).ToList();
-        if (run.IsOn("--no-healthcheck"))
+        var given = SettingFlags.Where(cli.Has).ToList();
+        if (cli.IsOn("--no-healthcheck"))
         {
             if (given.Count > 0)
                 throw CliException.Usage($"--no-healthcheck and {given[0]} are mutually exclusive");
@@ -38,13 +38,13 @@ internal static class HealthFlags
         var health = spec.Health();
         if (health.Test is [None])
             health.Test = null;
-        if (run.Text("--health-cmd") is { } command)
+        if (cli.Text("--health-cmd") is { } command)
             health.Test = command.Length > 0 ? ["CMD-SHELL", command] : null;
-        health.Interval = run.Parse("--health-interval", DurationSyntax.ParseNanoseconds) ?? health.Interval;
-        health.StartInterval = run.Parse("--health-start-interval", DurationSyntax.ParseNanoseconds)
+        health.Interval = cli.Parse("--health-interval", DurationSyntax.ParseNanoseconds) ?? health.Interval;
+        health.StartInterval = cli.Parse("--health-start-interval", DurationSyntax.ParseNanoseconds)
             ?? health.StartInterval;
-        health.StartPeriod = run.Parse("--health-start-period", DurationSyntax.ParseNanoseconds) ?? health.StartPeriod;
-        health.Timeout = run.Parse("--health-timeout", DurationSyntax.ParseNanoseconds) ?? health.Timeout;
-        health.Retries = (int)Math.Min(run.Count("--health-retries") ?? (ulong)health.Retries, int.MaxValue);
+        health.StartPeriod = cli.Parse("--health-start-period", DurationSyntax.ParseNanoseconds) ?? health.StartPeriod;
+        health.Timeout = cli.Parse("--health-timeout", DurationSyntax.ParseNanoseconds) ?? health.Timeout;
+        health.Retries = (int)Math.Min(cli.Count("--health-retries") ?? (ulong)health.Retries, int.MaxValue);
     }
 }

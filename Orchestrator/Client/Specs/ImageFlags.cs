@@ -26,6 +26,6 @@ internal static class ImageFlags
         spec.Labels?.GetValueOrDefault(ServiceOptions.Pull.Label) is { } pull && pull != Always;
 
     /// <summary>null if neither flag was given.</summary>
-    public static string? WhenToResolve(Invocation run) =>
-        run.IsOn(NoResolve) ? Never : run.Choice(Resolve, Always, Changed, Never);
+    public static string? WhenToResolve(Invocation cli) =>
+        cli.IsOn(NoResolve) ? Never : cli.Choice(Resolve, Always, Changed, Never);
 }

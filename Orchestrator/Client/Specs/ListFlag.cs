@@ -26,25 +26,25 @@ internal abstract record ListFlag(string Name, string Description)
         Flag.List($"--{Name}-rm", $"Remove {RemoveHelp}").In(Section),
     ];
 
-    public void ApplyCreate(Invocation run, ServiceSpecDto spec) => Add(run, "--" + Name, spec);
+    public void ApplyCreate(Invocation cli, ServiceSpecDto spec) => Add(cli, "--" + Name, spec);
 
-    public void ApplyUpdate(Invocation run, ServiceSpecDto spec)
+    public void ApplyUpdate(Invocation cli, ServiceSpecDto spec)
     {
-        Remove(run, $"--{Name}-rm", spec);
-        Add(run, $"--{Name}-add", spec);
+        Remove(cli, $"--{Name}-rm", spec);
+        Add(cli, $"--{Name}-add", spec);
     }
 
     /// <summary>A missing entry is not an error, so that scripts can be rerun. The warning reveals typos.</summary>
-    public static void WarnIfMissing(Invocation run, string flag, IEnumerable<string> texts)
+    public static void WarnIfMissing(Invocation cli, string flag, IEnumerable<string> texts)
     {
         foreach (var text in texts)
-            run.Error.WriteLine(
-                $"Warning: {flag} {text}: {run.Arguments[0]} has no matching entry, so nothing was removed");
+            cli.Error.WriteLine(
+                $"Warning: {flag} {text}: {cli.Arguments[0]} has no matching entry, so nothing was removed");
     }
 
-    protected abstract void Add(Invocation run, string flag, ServiceSpecDto spec);
+    protected abstract void Add(Invocation cli, string flag, ServiceSpecDto spec);
 
-    protected abstract void Remove(Invocation run, string flag, ServiceSpecDto spec);
+    protected abstract void Remove(Invocation cli, string flag, ServiceSpecDto spec);
 }
 
 /// <summary>Values in order; adding one with a known key replaces the old one in its place.</summary>
@@ -64,9 +64,9 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
     /// <summary>Splits a text given to --X-rm, if --X-add takes several values in one text.</summary>
     public Func<string, string[]>? Split { get; init; }
 
-    protected override void Add(Invocation run, string flag, ServiceSpecDto spec)
+    protected override void Add(Invocation cli, string flag, ServiceSpecDto spec)
     {
-        var added = run.ParseEach(flag, Parse).SelectMany(values => values).ToList();
+        var added = cli.ParseEach(flag, Parse).SelectMany(values => values).ToList();
         if (added.Count == 0)
             return;
         var all = (Get(spec) ?? []).ToList();
@@ -75,13 +75,13 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
         Set(spec, all);
     }
 
-    protected override void Remove(Invocation run, string flag, ServiceSpecDto spec)
+    protected override void Remove(Invocation cli, string flag, ServiceSpecDto spec)
     {
-        var texts = run.List(flag).SelectMany(text => Split?.Invoke(text) is [_, ..] items ? items : [text]).ToList();
+        var texts = cli.List(flag).SelectMany(text => Split?.Invoke(text) is [_, ..] items ? items : [text]).ToList();
         if (texts.Count == 0)
             return;
         var (values, matches) = (Get(spec) ?? [], Matches ?? ((text, value) => Key(value) == text));
-        WarnIfMissing(run, flag, texts.Where(text => !values.Any(value => matches(text, value))));
+        WarnIfMissing(cli, flag, texts.Where(text => !values.Any(value => matches(text, value))));
         if (values.Count > 0)
             Set(spec, values.Where(value => !texts.Any(text => matches(text, value))).ToList());
     }
@@ -94,18 +94,18 @@ internal sealed record MapFlag(string Name, string Description) : ListFlag(Name,
 
     public required Action<ServiceSpecDto, IReadOnlyDictionary<string, string>?> Set { get; init; }
 
-    protected override void Add(Invocation run, string flag, ServiceSpecDto spec)
+    protected override void Add(Invocation cli, string flag, ServiceSpecDto spec)
     {
-        foreach (var text in run.List(flag))
-            Set(spec, run.Read(flag, text, pair => KeyValues.With(Get(spec), pair)));
+        foreach (var text in cli.List(flag))
+            Set(spec, cli.Read(flag, text, pair => KeyValues.With(Get(spec), pair)));
     }
 
-    protected override void Remove(Invocation run, string flag, ServiceSpecDto spec)
+    protected override void Remove(Invocation cli, string flag, ServiceSpecDto spec)
     {
-        if (run.List(flag) is not { Count: > 0 } keys)
+        if (cli.List(flag) is not { Count: > 0 } keys)
             return;
         var map = Get(spec);
-        WarnIfMissing(run, flag, keys.Where(key => map?.ContainsKey(key) != true));
+        WarnIfMissing(cli, flag, keys.Where(key => map?.ContainsKey(key) != true));
         if (map is not null)
             Set(spec, KeyValues.Without(map, keys));
     }

@@ -22,34 +22,34 @@ internal static class NetworkFlags
     ];
 
     /// <summary>Needs no lookup: the daemon accepts names and reports unknown ones.</summary>
-    public static void ApplyCreate(Invocation run, ServiceSpecDto spec)
+    public static void ApplyCreate(Invocation cli, ServiceSpecDto spec)
     {
-        if (run.ParseEach(Create, NetworkSyntax.ParseAttachment) is { Count: > 0 } networks)
+        if (cli.ParseEach(Create, NetworkSyntax.ParseAttachment) is { Count: > 0 } networks)
             spec.Task().Networks = networks;
     }
 
     /// <summary>The stored spec refers to networks by ID, so the given names are looked up.</summary>
-    public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    public static async Task UpdateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
-        var added = run.ParseEach(Add, NetworkSyntax.ParseAttachment);
-        var removed = run.List(Remove);
+        var added = cli.ParseEach(Add, NetworkSyntax.ParseAttachment);
+        var removed = cli.List(Remove);
         if (added.Count == 0 && removed.Count == 0)
             return;
         var networks = (spec.Task().Networks ?? []).ToList();
         foreach (var name in removed)
         {
-            var id = await IdOfAsync(run, name, ct);
+            var id = await IdOfAsync(cli, name, ct);
             if (networks.RemoveAll(network => network.Target == id) == 0)
-                ListFlag.WarnIfMissing(run, Remove, [name]);
+                ListFlag.WarnIfMissing(cli, Remove, [name]);
         }
         foreach (var network in added)
         {
-            network.Target = await IdOfAsync(run, network.Target!, ct);
+            network.Target = await IdOfAsync(cli, network.Target!, ct);
             KeyValues.Put(networks, network, attachment => attachment.Target);
         }
         spec.Task().Networks = networks.Count > 0 ? networks : null;
     }
 
-    private static async Task<string> IdOfAsync(Invocation run, string name, CancellationToken ct) =>
-        (await NameSearch.WithHintAsync(run, NetworkClient.Kind, name, run.Api.GetClusterNetworkAsync, ct)).Id;
+    private static async Task<string> IdOfAsync(Invocation cli, string name, CancellationToken ct) =>
+        (await NameSearch.WithHintAsync(cli, NetworkClient.Kind, name, cli.Api.GetClusterNetworkAsync, ct)).Id;
 }

@@ -16,27 +16,27 @@ internal static class OptionFlags
     public static string[] ChoicesOf(string flag) =>
         [.. Declared.Where(option => option.Flag == flag).SelectMany(option => option.Type.Choices)];
 
-    public static void Apply(Invocation run, ServiceSpecDto spec)
+    public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
         foreach (var probe in ProbeOptions.Kinds)
-            RemoveReplacedProbe(run, probe, spec);
+            RemoveReplacedProbe(cli, probe, spec);
         var before = AutoscaleOptions.Policy.Read(spec.Labels);
         foreach (var option in Declared)
-            spec.Labels = Apply(run, option, spec.Labels);
+            spec.Labels = Apply(cli, option, spec.Labels);
         // Removing min=0 also removes the scale-to-zero settings.
         if (before is { Min: 0 } && AutoscaleOptions.Policy.Read(spec.Labels) is not { Min: 0 })
-            foreach (var option in ActivationOptions.All.Where(setting => !run.Has(setting.Flag)))
+            foreach (var option in ActivationOptions.All.Where(setting => !cli.Has(setting.Flag)))
                 spec.Labels = With(spec.Labels, option, "");
         // Removing the query target also removes the query.
-        if (run.Has(AutoscaleOptions.Policy.Flag) && !run.Has(AutoscaleOptions.Query.Flag)
+        if (cli.Has(AutoscaleOptions.Policy.Flag) && !cli.Has(AutoscaleOptions.Query.Flag)
             && AutoscaleOptions.Policy.Read(spec.Labels) is not { HasQuery: true })
             spec.Labels = With(spec.Labels, AutoscaleOptions.Query, "");
     }
 
     /// <returns>the same instance if the flag was not given</returns>
     public static IReadOnlyDictionary<string, string>? Apply(
-        Invocation run, ServiceOption option, IReadOnlyDictionary<string, string>? labels) =>
-        run.Has(option.Flag) ? With(labels, option, ValueOf(run, option.Flag, option.Type)) : labels;
+        Invocation cli, ServiceOption option, IReadOnlyDictionary<string, string>? labels) =>
+        cli.Has(option.Flag) ? With(labels, option, ValueOf(cli, option.Flag, option.Type)) : labels;
 
     /// <param name="value">an empty value removes the label</param>
     public static IReadOnlyDictionary<string, string>? With(
@@ -72,23 +72,23 @@ internal static class OptionFlags
         _ => FlagSection.Placement,
     };
 
-    private static string ValueOf(Invocation run, string flag, OptionType type) => type switch
+    private static string ValueOf(Invocation cli, string flag, OptionType type) => type switch
     {
-        { FlagKind: FlagKind.Switch } => run.IsOn(flag) ? "true" : "false",
-        { FlagKind: FlagKind.List } => string.Join(',', run.ParseEach(flag, type.Normalize)),
-        { Choices.IsEmpty: false } => run.Choice(flag, [.. type.Choices])!,
-        _ => run.Read(flag, run.Text(flag)!, type.Normalize),
+        { FlagKind: FlagKind.Switch } => cli.IsOn(flag) ? "true" : "false",
+        { FlagKind: FlagKind.List } => string.Join(',', cli.ParseEach(flag, type.Normalize)),
+        { Choices.IsEmpty: false } => cli.Choice(flag, [.. type.Choices])!,
+        _ => cli.Read(flag, cli.Text(flag)!, type.Normalize),
     };
 
     /// <summary>A probe has one handler (target), such as HTTP. An empty value removes the whole probe.</summary>
-    private static void RemoveReplacedProbe(Invocation run, ProbeOptions probe, ServiceSpecDto spec)
+    private static void RemoveReplacedProbe(Invocation cli, ProbeOptions probe, ServiceSpecDto spec)
     {
-        var given = probe.Targets.Select(target => target.Flag).Where(run.Has).ToArray();
+        var given = probe.Targets.Select(target => target.Flag).Where(cli.Has).ToArray();
         if (given.Length == 0)
             return;
         if (given.Length > 1)
             throw CliException.Usage($"{given[0]} and {given[1]} are mutually exclusive");
-        var removed = run.Text(given[0]) is "" ? probe.All : ReplacedBy(probe, given[0]);
+        var removed = cli.Text(given[0]) is "" ? probe.All : ReplacedBy(probe, given[0]);
         spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
     }
 

@@ -24,59 +24,59 @@ internal static class PlacementFlags
             + "(default vip)").In(FlagSection.Networking),
     ];
 
-    public static void Apply(Invocation run, ServiceSpecDto spec)
+    public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
-        if (run.Parse("--limit-cpu", SizeSyntax.ParseNanoCpus) is { } cpus)
+        if (cli.Parse("--limit-cpu", SizeSyntax.ParseNanoCpus) is { } cpus)
             spec.Limits().NanoCpus = cpus;
-        if (run.Parse("--limit-memory", SizeSyntax.ParseBytes) is { } memory)
+        if (cli.Parse("--limit-memory", SizeSyntax.ParseBytes) is { } memory)
             spec.Limits().MemoryBytes = memory;
-        if (run.Count("--limit-pids") is { } pids)
+        if (cli.Count("--limit-pids") is { } pids)
             spec.Limits().Pids = (long)Math.Min(pids, long.MaxValue);
-        if (run.Parse("--reserve-cpu", SizeSyntax.ParseNanoCpus) is { } reservedCpus)
+        if (cli.Parse("--reserve-cpu", SizeSyntax.ParseNanoCpus) is { } reservedCpus)
             spec.Reservations().NanoCpus = reservedCpus;
-        if (run.Parse("--reserve-memory", SizeSyntax.ParseBytes) is { } reservedMemory)
+        if (cli.Parse("--reserve-memory", SizeSyntax.ParseBytes) is { } reservedMemory)
             spec.Reservations().MemoryBytes = reservedMemory;
-        if (run.Has("--replicas-max-per-node"))
-            spec.Placement().MaxReplicas = run.Count("--replicas-max-per-node") ?? 0;
-        if (run.Choice("--endpoint-mode", "vip", "dnsrr") is { } mode)
+        if (cli.Has("--replicas-max-per-node"))
+            spec.Placement().MaxReplicas = cli.Count("--replicas-max-per-node") ?? 0;
+        if (cli.Choice("--endpoint-mode", "vip", "dnsrr") is { } mode)
             spec.Endpoint().Mode = mode;
-        if (run.Has("--log-driver") || run.Has("--log-opt"))
-            spec.Task().LogDriver = new DriverDto { Name = run.Text("--log-driver"), Options = run.Map("--log-opt") };
+        if (cli.Has("--log-driver") || cli.Has("--log-opt"))
+            spec.Task().LogDriver = new DriverDto { Name = cli.Text("--log-driver"), Options = cli.Map("--log-opt") };
     }
 
-    public static ServiceModeDto Mode(Invocation run)
+    public static ServiceModeDto Mode(Invocation cli)
     {
-        var mode = run.Choice("--mode", ModeNames.All) ?? ModeNames.Replicated;
+        var mode = cli.Choice("--mode", ModeNames.All) ?? ModeNames.Replicated;
         var hasReplicas = mode is ModeNames.Replicated or ModeNames.ReplicatedJob;
-        if (!hasReplicas && run.Has("--replicas"))
+        if (!hasReplicas && cli.Has("--replicas"))
             throw CliException.Usage($"--replicas cannot be used with --mode {mode}, which runs one task per node");
-        if (mode != ModeNames.ReplicatedJob && run.Has("--max-concurrent"))
+        if (mode != ModeNames.ReplicatedJob && cli.Has("--max-concurrent"))
             throw CliException.Usage("--max-concurrent requires --mode replicated-job");
         return mode switch
         {
             ModeNames.Global => new ServiceModeDto { Global = new EmptyDto() },
             ModeNames.GlobalJob => new ServiceModeDto { GlobalJob = new EmptyDto() },
-            ModeNames.ReplicatedJob => new ServiceModeDto { ReplicatedJob = Job(run, new ReplicatedJobDto()) },
-            _ => new ServiceModeDto { Replicated = new ReplicatedModeDto { Replicas = run.Count("--replicas") } },
+            ModeNames.ReplicatedJob => new ServiceModeDto { ReplicatedJob = Job(cli, new ReplicatedJobDto()) },
+            _ => new ServiceModeDto { Replicated = new ReplicatedModeDto { Replicas = cli.Count("--replicas") } },
         };
     }
 
-    public static void ApplyScale(Invocation run, ServiceModeDto mode)
+    public static void ApplyScale(Invocation cli, ServiceModeDto mode)
     {
         if (mode.ReplicatedJob is { } job)
-            Job(run, job);
-        else if (run.Has("--max-concurrent"))
+            Job(cli, job);
+        else if (cli.Has("--max-concurrent"))
             throw CliException.Usage("--max-concurrent applies only to replicated jobs");
-        else if (run.Count("--replicas") is { } replicas)
+        else if (cli.Count("--replicas") is { } replicas)
             (mode.Replicated ?? throw CliException.Usage("--replicas cannot be used with a global service"))
                 .Replicas = replicas;
     }
 
-    private static ReplicatedJobDto Job(Invocation run, ReplicatedJobDto job)
+    private static ReplicatedJobDto Job(Invocation cli, ReplicatedJobDto job)
     {
-        var total = run.Count("--replicas");
+        var total = cli.Count("--replicas");
         job.TotalCompletions = total ?? job.TotalCompletions ?? 1;
-        job.MaxConcurrent = run.Count("--max-concurrent") ?? total ?? job.MaxConcurrent ?? 1;
+        job.MaxConcurrent = cli.Count("--max-concurrent") ?? total ?? job.MaxConcurrent ?? 1;
         return job;
     }
 }

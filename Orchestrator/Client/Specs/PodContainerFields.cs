@@ -23,7 +23,7 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
             "limit-cpu", "limit-memory", "limit-pids", "reserve-cpu", "reserve-memory",
         ]);
 
-    public static PodContainerFields Parse(Invocation run, string text)
+    public static PodContainerFields Parse(Invocation cli, string text)
     {
         var command = new CliCommand("service create", "", (_, _) => Task.FromResult(ExitCode.Ok))
         {
@@ -44,14 +44,14 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
         var parsed = command.Parse(words.Tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
         return parsed.Errors is [var error, ..]
             ? throw new FormatException(error.Message)
-            : new(name, values.GetValueOrDefault("before"), new Invocation(command, parsed, run.Context, run.Globals));
+            : new(name, values.GetValueOrDefault("before"), new Invocation(command, parsed, cli.Context, cli.Globals));
     }
 
-    /// <param name="run">looks up the secrets and configs</param>
-    public async Task<PodContainerDto> BuildAsync(Invocation run, string kind, CancellationToken ct)
+    /// <param name="cli">looks up the secrets and configs</param>
+    public async Task<PodContainerDto> BuildAsync(Invocation cli, string kind, CancellationToken ct)
     {
         var spec = SpecBuilder.Create(Flags);
-        await FileFlags.AddAsync(run, Flags, "", spec.Container(), ct);
+        await FileFlags.AddAsync(cli, Flags, "", spec.Container(), ct);
         return new PodContainerDto
         {
             Name = Name, Kind = kind, ContainerSpec = spec.Container(), Resources = spec.Task().Resources,

@@ -33,28 +33,28 @@ internal static class PodFlags
     public static IReadOnlyList<PodContainerDto> PodContainers(this ServiceSpecDto spec) =>
         spec.TaskTemplate?.Pod?.Containers ?? [];
 
-    public static Task CreateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct) =>
-        AddAsync(run, "", spec, ct);
+    public static Task CreateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct) =>
+        AddAsync(cli, "", spec, ct);
 
-    public static Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    public static Task UpdateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
         foreach (var (flag, kind) in Kinds)
         {
-            var names = run.List($"{flag}-rm");
+            var names = cli.List($"{flag}-rm");
             var removed = spec.PodContainers().Where(item => item.Kind == kind && names.Contains(item.Name)).ToList();
-            ListFlag.WarnIfMissing(run, $"{flag}-rm", names.Except(removed.Select(item => item.Name!)));
+            ListFlag.WarnIfMissing(cli, $"{flag}-rm", names.Except(removed.Select(item => item.Name!)));
             // Send the pod even if it is empty, because an update without a pod keeps the stored containers.
             if (removed.Count > 0)
                 spec.Task().Pod = new PodDto { Containers = [.. spec.PodContainers().Except(removed)] };
         }
-        return AddAsync(run, "-add", spec, ct);
+        return AddAsync(cli, "-add", spec, ct);
     }
 
     /// <returns>the container that <c>--container</c> selects; null for the main container</returns>
-    public static PodContainerDto? Selected(Invocation run, ServiceSpecDto spec)
+    public static PodContainerDto? Selected(Invocation cli, ServiceSpecDto spec)
     {
         var main = PodOptions.MainName.Read(spec.Labels);
-        if (run.Text(Container) is not { } name)
+        if (cli.Text(Container) is not { } name)
             return null;
         var container = spec.PodContainers().FirstOrDefault(item => item.Name == name);
         if (container is not null || name == main)
@@ -78,16 +78,16 @@ internal static class PodFlags
         container.Options = labels[true].ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
-    private static async Task AddAsync(Invocation run, string suffix, ServiceSpecDto spec, CancellationToken ct)
+    private static async Task AddAsync(Invocation cli, string suffix, ServiceSpecDto spec, CancellationToken ct)
     {
         var all = spec.PodContainers().ToList();
         var added = new List<(PodContainerDto Container, string? Before)>();
         foreach (var (flag, kind) in Kinds)
-            foreach (var fields in run.ParseEach(flag + suffix, text => PodContainerFields.Parse(run, text)))
+            foreach (var fields in cli.ParseEach(flag + suffix, text => PodContainerFields.Parse(cli, text)))
             {
                 if (added.Exists(item => item.Container.Name == fields.Name))
                     throw CliException.Usage($"two containers have the name {fields.Name}");
-                added.Add((await fields.BuildAsync(run, kind, ct), fields.Before));
+                added.Add((await fields.BuildAsync(cli, kind, ct), fields.Before));
                 AddOrReplace(all, added[^1].Container);
             }
         foreach (var (container, before) in added.Where(item => item.Before is not null))

@@ -39,40 +39,40 @@ internal static class PolicyFlags
             $"Fraction of tasks that may fail during the {prefix}, from 0 to 1 (default 0)", "float"),
     ];
 
-    public static void Apply(Invocation run, ServiceSpecDto spec)
+    public static void Apply(Invocation cli, ServiceSpecDto spec)
     {
-        ApplyRestart(run, spec);
+        ApplyRestart(cli, spec);
         // Docker's CLI sets stop-first once any flag is given, which would override the default for domains.
         var order = spec.Labels?.ContainsKey(GatewayOptions.Domains.Label) == true ? "" : "stop-first";
-        spec.UpdateConfig = Rollout(run, "--update-", spec.UpdateConfig, order, ["pause", "continue", "rollback"]);
-        spec.RollbackConfig = Rollout(run, "--rollback-", spec.RollbackConfig, order, ["pause", "continue"]);
+        spec.UpdateConfig = Rollout(cli, "--update-", spec.UpdateConfig, order, ["pause", "continue", "rollback"]);
+        spec.RollbackConfig = Rollout(cli, "--rollback-", spec.RollbackConfig, order, ["pause", "continue"]);
     }
 
-    private static void ApplyRestart(Invocation run, ServiceSpecDto spec)
+    private static void ApplyRestart(Invocation cli, ServiceSpecDto spec)
     {
         string[] flags = ["--restart-condition", "--restart-delay", "--restart-max-attempts", "--restart-window"];
-        if (!flags.Any(run.Has))
+        if (!flags.Any(cli.Has))
             return;
         var policy = spec.Restart();
-        policy.Condition = run.Choice("--restart-condition", "none", "on-failure", "any") ?? policy.Condition;
-        policy.Delay = run.Parse("--restart-delay", DurationSyntax.ParseNanoseconds) ?? policy.Delay;
-        policy.MaxAttempts = run.Count("--restart-max-attempts") ?? policy.MaxAttempts;
-        policy.Window = run.Parse("--restart-window", DurationSyntax.ParseNanoseconds) ?? policy.Window;
+        policy.Condition = cli.Choice("--restart-condition", "none", "on-failure", "any") ?? policy.Condition;
+        policy.Delay = cli.Parse("--restart-delay", DurationSyntax.ParseNanoseconds) ?? policy.Delay;
+        policy.MaxAttempts = cli.Count("--restart-max-attempts") ?? policy.MaxAttempts;
+        policy.Window = cli.Parse("--restart-window", DurationSyntax.ParseNanoseconds) ?? policy.Window;
     }
 
     private static UpdateConfigDto? Rollout(
-        Invocation run, string prefix, UpdateConfigDto? old, string order, string[] actions)
+        Invocation cli, string prefix, UpdateConfigDto? old, string order, string[] actions)
     {
         string[] names = ["parallelism", "delay", "monitor", "order", "failure-action", "max-failure-ratio"];
-        if (!names.Any(name => run.Has(prefix + name)))
+        if (!names.Any(name => cli.Has(prefix + name)))
             return old;
         var config = old ?? new UpdateConfigDto { Parallelism = 1, FailureAction = "pause", Order = order };
-        config.Parallelism = run.Count(prefix + "parallelism") ?? config.Parallelism;
-        config.Delay = run.Parse(prefix + "delay", DurationSyntax.ParseNanoseconds) ?? config.Delay;
-        config.Monitor = run.Parse(prefix + "monitor", DurationSyntax.ParseNanoseconds) ?? config.Monitor;
-        config.Order = run.Choice(prefix + "order", "stop-first", "start-first") ?? config.Order;
-        config.FailureAction = run.Choice(prefix + "failure-action", actions) ?? config.FailureAction;
-        config.MaxFailureRatio = run.Parse(prefix + "max-failure-ratio", ParseRatio) ?? config.MaxFailureRatio;
+        config.Parallelism = cli.Count(prefix + "parallelism") ?? config.Parallelism;
+        config.Delay = cli.Parse(prefix + "delay", DurationSyntax.ParseNanoseconds) ?? config.Delay;
+        config.Monitor = cli.Parse(prefix + "monitor", DurationSyntax.ParseNanoseconds) ?? config.Monitor;
+        config.Order = cli.Choice(prefix + "order", "stop-first", "start-first") ?? config.Order;
+        config.FailureAction = cli.Choice(prefix + "failure-action", actions) ?? config.FailureAction;
+        config.MaxFailureRatio = cli.Parse(prefix + "max-failure-ratio", ParseRatio) ?? config.MaxFailureRatio;
         return config;
     }
 

@@ -7,32 +7,32 @@ internal sealed record SecurityFlag() : ListFlag(
     "security-opt",
     "Security option: no-new-privileges, seccomp=unconfined|FILE, apparmor=unconfined|NAME, label=type:TYPE")
 {
-    protected override void Add(Invocation run, string flag, ServiceSpecDto spec) => Edit(run, flag, spec,
-        (options, text) => run.Read(flag, text, option => options.Add(option, path => ReadText(run, path))
+    protected override void Add(Invocation cli, string flag, ServiceSpecDto spec) => Edit(cli, flag, spec,
+        (options, text) => cli.Read(flag, text, option => options.Add(option, path => ReadText(cli, path))
             ? option
             : throw new FormatException($"expected {SecurityOptions.Syntax}")));
 
-    protected override void Remove(Invocation run, string flag, ServiceSpecDto spec) => Edit(run, flag, spec,
-        (options, text) => WarnIfMissing(run, flag, options.Remove(text) ? [] : [text]));
+    protected override void Remove(Invocation cli, string flag, ServiceSpecDto spec) => Edit(cli, flag, spec,
+        (options, text) => WarnIfMissing(cli, flag, options.Remove(text) ? [] : [text]));
 
-    private static void Edit(Invocation run, string flag, ServiceSpecDto spec, Action<SecurityOptions, string> edit)
+    private static void Edit(Invocation cli, string flag, ServiceSpecDto spec, Action<SecurityOptions, string> edit)
     {
-        if (run.List(flag).Count == 0)
+        if (cli.List(flag).Count == 0)
             return;
         var profile = ServiceOptions.AppArmorProfile.Read(spec.Labels);
         var options = new SecurityOptions(spec.Container().Privileges, profile);
-        foreach (var text in run.List(flag))
+        foreach (var text in cli.List(flag))
             edit(options, text);
         spec.Container().Privileges = options.Privileges;
         if (options.AppArmorProfile != profile)
             spec.Labels = OptionFlags.With(spec.Labels, ServiceOptions.AppArmorProfile, options.AppArmorProfile);
     }
 
-    private static string ReadText(Invocation run, string path)
+    private static string ReadText(Invocation cli, string path)
     {
         try
         {
-            return TextFile.Decode(run.Context.ReadFile(path));
+            return TextFile.Decode(cli.Context.ReadFile(path));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -41,67 +41,67 @@ internal static class SpecBuilder
     ];
 
     /// <summary>The first argument is the image, the others replace its command.</summary>
-    public static async Task<ServiceSpecDto> CreateAsync(Invocation run, CancellationToken ct)
+    public static async Task<ServiceSpecDto> CreateAsync(Invocation cli, CancellationToken ct)
     {
-        var spec = Create(run);
-        await FileFlags.AddAsync(run, run, "", spec.Container(), ct);
-        await PodFlags.CreateAsync(run, spec, ct);
+        var spec = Create(cli);
+        await FileFlags.AddAsync(cli, cli, "", spec.Container(), ct);
+        await PodFlags.CreateAsync(cli, spec, ct);
         return spec;
     }
 
     /// <summary>The part that needs no daemon: without secrets, configs and other containers.</summary>
-    public static ServiceSpecDto Create(Invocation run)
+    public static ServiceSpecDto Create(Invocation cli)
     {
-        var environment = Environment(run);
-        var spec = new ServiceSpecDto { Name = run.Text("--name"), Mode = PlacementFlags.Mode(run) };
+        var environment = Environment(cli);
+        var spec = new ServiceSpecDto { Name = cli.Text("--name"), Mode = PlacementFlags.Mode(cli) };
         var container = spec.Container();
-        container.Image = run.Arguments[0];
-        container.Args = run.Arguments.Count > 1 ? run.Arguments.Skip(1).ToList() : null;
-        ApplyCommon(run, spec);
+        container.Image = cli.Arguments[0];
+        container.Args = cli.Arguments.Count > 1 ? cli.Arguments.Skip(1).ToList() : null;
+        ApplyCommon(cli, spec);
         foreach (var flag in ListFlags.All(environment.Resolve))
-            flag.ApplyCreate(run, spec);
-        PolicyFlags.Apply(run, spec);
-        NetworkFlags.ApplyCreate(run, spec);
-        var files = run.List("--env-file");
-        if (run.Has("--env-file") || run.Has("--env"))
-            container.Env = run.Read(
-                "--env-file", string.Join(' ', files), _ => environment.Collect(files, run.List("--env")));
+            flag.ApplyCreate(cli, spec);
+        PolicyFlags.Apply(cli, spec);
+        NetworkFlags.ApplyCreate(cli, spec);
+        var files = cli.List("--env-file");
+        if (cli.Has("--env-file") || cli.Has("--env"))
+            container.Env = cli.Read(
+                "--env-file", string.Join(' ', files), _ => environment.Collect(files, cli.List("--env")));
         return spec;
     }
 
     /// <summary>Changes <paramref name="spec"/> in place.</summary>
-    public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    public static async Task UpdateAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
-        await PodFlags.UpdateAsync(run, spec, ct);
+        await PodFlags.UpdateAsync(cli, spec, ct);
         // The flags edit the main container, so the one that --container selects takes its position meanwhile.
-        var selected = PodFlags.Selected(run, spec);
+        var selected = PodFlags.Selected(cli, spec);
         if (selected is not null)
             PodFlags.Swap(spec, selected);
         var container = spec.Container();
-        container.Image = run.Text("--image") ?? container.Image;
-        if (run.Text("--args") is { } args)
-            container.Args = run.Read("--args", args, ShellWords.Split);
-        if (run.IsOn("--force"))
+        container.Image = cli.Text("--image") ?? container.Image;
+        if (cli.Text("--args") is { } args)
+            container.Args = cli.Read("--args", args, ShellWords.Split);
+        if (cli.IsOn("--force"))
             spec.Task().ForceUpdate++;
-        PlacementFlags.ApplyScale(run, spec.Mode ??= new ServiceModeDto());
-        ApplyCommon(run, spec);
-        foreach (var flag in ListFlags.All(Environment(run).Resolve))
-            flag.ApplyUpdate(run, spec);
-        PolicyFlags.Apply(run, spec);
-        await NetworkFlags.UpdateAsync(run, spec, ct);
-        await FileFlags.UpdateAsync(run, spec, ct);
+        PlacementFlags.ApplyScale(cli, spec.Mode ??= new ServiceModeDto());
+        ApplyCommon(cli, spec);
+        foreach (var flag in ListFlags.All(Environment(cli).Resolve))
+            flag.ApplyUpdate(cli, spec);
+        PolicyFlags.Apply(cli, spec);
+        await NetworkFlags.UpdateAsync(cli, spec, ct);
+        await FileFlags.UpdateAsync(cli, spec, ct);
         if (selected is not null)
             PodFlags.Swap(spec, selected);
     }
 
-    private static EnvironmentSyntax Environment(Invocation run) =>
-        new(run.Context.Variable, run.Context.ReadFile);
+    private static EnvironmentSyntax Environment(Invocation cli) =>
+        new(cli.Context.Variable, cli.Context.ReadFile);
 
-    private static void ApplyCommon(Invocation run, ServiceSpecDto spec)
+    private static void ApplyCommon(Invocation cli, ServiceSpecDto spec)
     {
-        ContainerFlags.Apply(run, spec);
-        HealthFlags.Apply(run, spec);
-        PlacementFlags.Apply(run, spec);
-        OptionFlags.Apply(run, spec);
+        ContainerFlags.Apply(cli, spec);
+        HealthFlags.Apply(cli, spec);
+        PlacementFlags.Apply(cli, spec);
+        OptionFlags.Apply(cli, spec);
     }
 }

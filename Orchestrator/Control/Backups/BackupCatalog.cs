@@ -12,7 +12,7 @@ public sealed class BackupCatalog(StateSnapshot state)
 
     /// <summary>All runs, grouped by the volume or cluster state that they back up or restore; oldest first.</summary>
     public ILookup<string, BackupRun> Runs => field ??= state.All(StoredKinds.BackupRuns).Values
-        .OrderBy(run => run.Meta.CreatedAt).ToLookup(run => run.Subject, StringComparer.Ordinal);
+        .OrderBy(run => run.Meta.CreatedAt).ToLookup(run => run.TargetKey, StringComparer.Ordinal);
 
     public IEnumerable<BackupPolicy> Policies => state.All(StoredKinds.BackupPolicies).Values;
 

@@ -5,10 +5,10 @@ namespace Orchestrator.Control.Backups;
 public sealed class BackupOwners(Cluster cluster)
 {
     /// <summary>Marks the ID of a restored cluster, so that any other cluster can recognize its snapshots.</summary>
-    public const string ForkPrefix = "restored-";
+    public const string RestorePrefix = "restored-";
 
     /// <summary>The IDs of this cluster's ancestors, oldest first, followed by its own ID.</summary>
-    private readonly string[] _ancestry = [cluster.Id.Value, .. cluster.Forks.Select(fork => fork.Id)];
+    private readonly string[] _ancestry = [cluster.Id.Value, .. cluster.Restores.Select(restore => restore.Id)];
 
     public string CurrentId => _ancestry[^1];
 
@@ -18,13 +18,13 @@ public sealed class BackupOwners(Cluster cluster)
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ancestry, SnapshotNames.OwnerOf(snapshot)) + 1;
 
     /// <summary>The snapshot is from a fork outside this ancestry, which may be a real recovery or a test.</summary>
-    public bool IsOfUnrelatedFork(ResticSnapshot snapshot) => RankOf(snapshot) == 0
-        && SnapshotNames.OwnerOf(snapshot)?.StartsWith(ForkPrefix, StringComparison.Ordinal) == true;
+    public bool IsOfUnrelatedRestore(ResticSnapshot snapshot) => RankOf(snapshot) == 0
+        && SnapshotNames.OwnerOf(snapshot)?.StartsWith(RestorePrefix, StringComparison.Ordinal) == true;
 
     /// <summary>An ancestor took the snapshot after the fork, so the data of the two clusters has diverged.</summary>
     public bool HasDiverged(ResticSnapshot snapshot)
     {
         var rank = RankOf(snapshot);
-        return rank > 0 && rank < _ancestry.Length && snapshot.Time > cluster.Forks[rank - 1].At;
+        return rank > 0 && rank < _ancestry.Length && snapshot.Time > cluster.Restores[rank - 1].At;
     }
 }

@@ -48,7 +48,7 @@ public static class BackupPlanner
                 .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt),
         ];
         var started = Array.FindAll(active, run => run.Phase != BackupPhase.Queued);
-        var restoringVolumes = active.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
+        var restoringVolumes = active.Where(run => run.IsRestore).Select(run => run.TargetKey).ToHashSet();
         return active.Where(run => run.IsFirstInGroup)
             .Select(run => AdvanceGroup(state, run, started, restoringVolumes, now, hasWorker))
             .FirstOrDefault(changes => !changes.IsEmpty, []);
@@ -89,7 +89,7 @@ public static class BackupPlanner
             return error;
         if (transitions.WasResumedEarly)
             return Suspensions.ResumedError;
-        var blocksRestore = IsBackupWaitingToStop(run) && runs.Any(member => restoringVolumes.Contains(member.Subject));
+        var blocksRestore = IsBackupWaitingToStop(run) && runs.Any(member => restoringVolumes.Contains(member.TargetKey));
         return blocksRestore ? "cancelled for a restore, while it waited to stop the tasks" : null;
     }
 
@@ -148,7 +148,7 @@ public static class BackupPlanner
     /// </summary>
     private static string? ReasonToStayQueued(BackupRun run, BackupRun[] started)
     {
-        if (started.Any(other => other.Subject == run.Subject))
+        if (started.Any(other => other.TargetKey == run.TargetKey))
             return "another backup or restore of the volume is in progress";
         if (run.IsRestore)
             return started.Any(other => other.Phase == BackupPhase.Pruning && SharesRepository(run, other))

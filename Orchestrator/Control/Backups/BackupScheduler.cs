@@ -40,9 +40,9 @@ public static class BackupScheduler
     [
         Change.Update(state.Cluster! with
         {
-            Forks = state.Cluster.Forks.Add(new() { Id = BackupOwners.ForkPrefix + identity, At = now }),
+            Restores = state.Cluster.Restores.Add(new() { Id = BackupOwners.RestorePrefix + identity, At = now }),
         }),
-        .. state.All(StoredKinds.BackupRuns).Values.SelectMany(run => ScratchServices.Remove(state, run)),
+        .. state.All(StoredKinds.BackupRuns).Values.SelectMany(run => TemporaryServices.Remove(state, run)),
         .. state.All(StoredKinds.BackupRuns).Values.Where(run => !run.IsFinished).Select(Change.Delete),
         .. state.All(StoredKinds.BackupPolicies).Values.Select(
             policy => Change.Update(policy with { ScheduledUntil = now })),

@@ -38,13 +38,13 @@ public static class CommandTargets
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
-        var group = ServiceReach.TransitiveClosure(service, linked =>
-            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentServicesOf(state, linked)));
-        var specs = group.SelectMany(linked => ServiceReach.SpecsInUse(state, linked)).ToArray();
+        var group = TransitiveAccess.TransitiveClosure(service, linked =>
+            TransitiveAccess.SharedServicesOf(state, linked).Concat(TransitiveAccess.DependentServicesOf(state, linked)));
+        var specs = group.SelectMany(linked => TransitiveAccess.SpecsInUse(state, linked)).ToArray();
         var specNeeds = specs.SelectMany(spec => HostPermissions.Of(spec, state, apiPort: null));
         var nodeNeeds = group.SelectMany(linked => state.TasksOf(linked.Id).Values)
             .Where(other => !other.Status.State.IsTerminal())
-            .SelectMany(other => ServiceReach.HostAccessOnNode(state, other));
+            .SelectMany(other => TransitiveAccess.HostAccessOnNode(state, other));
         var accounts = specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>();
         return specNeeds.Concat(nodeNeeds).Select(need => need.Kind).Concat(accounts);
     }

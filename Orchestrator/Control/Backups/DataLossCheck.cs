@@ -10,14 +10,14 @@ internal static class DataLossCheck
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
         var isInGroup = run.Group.Length > 0; // a consistency group: several volumes are backed up together
-        var nodeChecksGroups = node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) == true;
+        var nodeChecksGroups = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
         // AcceptsData: the user has confirmed that the current data supersedes the earlier snapshots.
-        if (run.AcceptsData || run.DataId != copy.DataId || (isInGroup && !nodeChecksGroups))
+        if (run.AcceptsData || run.LineageId != copy.LineageId || (isInGroup && !nodeChecksGroups))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
             .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
             .MaxBy(past => past.PhaseStartedAt);
-        if (last is not { BytesDone: > 0 } || last.DataId != copy.DataId)
+        if (last is not { BytesDone: > 0 } || last.LineageId != copy.LineageId)
             return request; // there is no earlier data to compare with
         return WithSizeCheck(WithAgeCheck(request, run, copy, last), last, isInGroup);
     }

@@ -85,12 +85,12 @@ public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
 
     /// <summary>The newest backup contains this copy's data, but a reset or a failover has replaced the copy.</summary>
     private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && LastBackupNamed(copy.DisplayName)?.DataId == copy.DataId
-        && CurrentCopies.Of(state, copy.Name).All(current => current.DataId != copy.DataId);
+        && LastBackupNamed(copy.DisplayName)?.LineageId == copy.LineageId
+        && CurrentCopies.Of(state, copy.Name).All(current => current.LineageId != copy.LineageId);
 
     private BackupRun? LastBackupNamed(string volume) =>
         _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
 
     private bool HasServingTask(ServiceId service) =>
-        state.TasksOf(service).Values.Any(task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task));
+        state.TasksOf(service).Values.Any(task => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task));
 }

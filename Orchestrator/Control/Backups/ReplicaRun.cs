@@ -21,7 +21,7 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
 
     /// <summary>The chosen replica's volume, with the database's data ID; null if the volume is gone.</summary>
     public Volume? Copy => Array.Find(Copies, copy => copy.DisplayName == _selection.Volume) is { } copy
-        ? copy with { Origin = _selection.DataId }
+        ? copy with { StoredDataId = _selection.LineageId }
         : null;
 
     private Volume[] Copies => field ??= [.. BackupCatalog.CopiesMatching(state, run.Namespace, run.Volume)];
@@ -56,8 +56,8 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     public BackupRun Assign()
     {
         var chosen = run.IsRestore ? RestoreTarget() : EligibleReplicas.FirstOrDefault() ?? throw NotReady(run.Volume);
-        var dataIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.DataId);
-        var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeDataIds = [.. dataIds] };
+        var lineageIds = Copies.Take(MaxRecordedCopies).Select(copy => copy.LineageId);
+        var selection = _selection with { Volume = chosen.Copy.DisplayName, VolumeLineageIds = [.. lineageIds] };
         return run with { NodeId = run.NodeId ?? ResticNodeFor(chosen.Copy), Replica = selection };
     }
 
@@ -82,14 +82,14 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
         if (ShouldTryAnotherReplica(result))
             return retry with { Phase = BackupPhase.Queued, NodeId = null, Replica = withFailure };
         return result.IsEmptied
-            ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { DataId = run.Id } }
+            ? retry with { Phase = BackupPhase.Preparing, Replica = _selection with { LineageId = run.Id } }
             : null;
     }
 
     /// <summary>Sets the database's data ID. The ID is new if none of the last run's replicas still runs.</summary>
-    public BackupRun WithDataId(SnapshotHistory history) => _selection.DataId.Length > 0
+    public BackupRun WithLineageId(SnapshotHistory history) => _selection.LineageId.Length > 0
         ? run
-        : run with { Replica = _selection with { DataId = ExistingDataId(history) ?? run.Id } };
+        : run with { Replica = _selection with { LineageId = ExistingLineageId(history) ?? run.Id } };
 
     private static StorageException NotReady(string volume) =>
         StorageException.Conflict($"no ready task writes to volume {volume}, so the command cannot run");
@@ -111,29 +111,29 @@ public sealed class ReplicaRun(StateSnapshot state, BackupRun run)
     private bool ShouldTryAnotherReplica(ResticResult result)
     {
         var isPrimaryWiped = result.IsEmptied && RunningReplicas.Any(replica => IsChosen(replica) && replica.IsPrimary);
-        var hasTriesLeft = _selection.Failed.Length + 1 < MaxTriedReplicas;
-        return !isPrimaryWiped && hasTriesLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
+        var hasAttemptsLeft = _selection.Failed.Length + 1 < MaxTriedReplicas;
+        return !isPrimaryWiped && hasAttemptsLeft && EligibleReplicas.Any(replica => !IsChosen(replica));
     }
 
-    private string? ExistingDataId(SnapshotHistory history)
+    private string? ExistingLineageId(SnapshotHistory history)
     {
-        var last = new BackupCatalog(state).Runs[run.Subject]
-            .Where(past => past is { Phase: BackupPhase.Succeeded, DataId.Length: > 0 })
+        var last = new BackupCatalog(state).Runs[run.TargetKey]
+            .Where(past => past is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
             .MaxBy(past => past.PhaseStartedAt);
         if (last is not { Replica: { } earlier })
-            return DataIdOfNewestSnapshot(history);
-        var dataId = last.IsRestore ? last.DataId : earlier.DataId;
-        return RunningReplicas.Any(replica => earlier.VolumeDataIds.Contains(replica.Copy.DataId)) ? dataId : null;
+            return LineageIdOfNewestSnapshot(history);
+        var lineageId = last.IsRestore ? last.LineageId : earlier.LineageId;
+        return RunningReplicas.Any(replica => earlier.VolumeLineageIds.Contains(replica.Copy.LineageId)) ? lineageId : null;
     }
 
     /// <summary>The fallback if no earlier run recorded its replicas. The newest snapshot's data ID is reused only if a
     /// running replica's volume predates that snapshot.</summary>
-    private string? DataIdOfNewestSnapshot(SnapshotHistory history)
+    private string? LineageIdOfNewestSnapshot(SnapshotHistory history)
     {
         if (history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is not { } newest)
             return null;
         var hasOlderVolume = RunningReplicas.Any(replica => replica.Copy.Meta.CreatedAt <= newest.Time);
-        return hasOlderVolume ? SnapshotNames.DataIdOf(newest) : null;
+        return hasOlderVolume ? SnapshotNames.LineageIdOf(newest) : null;
     }
 
     /// <summary>The primary, if there is a role probe. Otherwise the user's choice, or any ready replica.</summary>

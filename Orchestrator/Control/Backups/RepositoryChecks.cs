@@ -50,7 +50,7 @@ public static class RepositoryChecks
         return All(state).Where(repository => state.Format >= Formats.Version05 && IsDue(repository)
             && !busy.Contains(repository.Policy.Settings.Repository.Location)
             && state.Node(repository.Backups[0].NodeId ?? leader) is { IsReady: true } node
-            && node.Description.Abilities.HasFlag(AgentAbilities.SafeRestores)); // the agent can run restic check
+            && node.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores)); // the agent can run restic check
 
         bool IsDue(UsedRepository repository) => repository.LastCheck is not { } last
             || (now - last.At).Duration() >= Interval

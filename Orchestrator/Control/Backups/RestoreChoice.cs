@@ -36,7 +36,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         var mainRun = run with
         {
             Snapshot = snapshot.Id,
-            DataId = IsFromSameVolume ? history.AcceptanceOf(run.Source).DataIdAfterRestoreOf(snapshot) : "",
+            LineageId = IsFromSameVolume ? history.AcceptanceOf(run.Source).LineageIdAfterRestoreOf(snapshot) : "",
             Group = siblings.Count > 0 ? run.Id : "",
         };
         if (!isDump)
@@ -61,7 +61,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
 
     private static BackupRun AsFileRestore(BackupRun restore) => restore with
     {
-        LoadsIntoNewVolume = false, CopiesFiles = false, UsesScratchService = false,
+        LoadsIntoNewVolume = false, CopiesFiles = false, UsesTemporaryService = false,
         Settings = restore.Settings with { Command = [] },
     };
 
@@ -132,7 +132,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     private ResticSnapshot? SnapshotOfOtherCluster(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
         .Where(s => IsValid(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
         .LastOrDefault(s =>
-            Owners.IsOfUnrelatedFork(chosen) || (Owners.IsOfUnrelatedFork(s) && s.Time > chosen.Time));
+            Owners.IsOfUnrelatedRestore(chosen) || (Owners.IsOfUnrelatedRestore(s) && s.Time > chosen.Time));
 
     private bool IsValid(ResticSnapshot snapshot) => history.DefectOf(run.Source, snapshot) is null;
 
@@ -141,13 +141,13 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
     {
         if (!IsFromSameVolume || BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume) is not [var active])
             return null;
-        var dataId = SnapshotNames.DataIdOf(snapshot);
-        var hasFailedOver = active.Warning.Length > 0 && active.DataId != dataId;
+        var lineageId = SnapshotNames.LineageIdOf(snapshot);
+        var hasFailedOver = active.Warning.Length > 0 && active.LineageId != lineageId;
         if (!hasFailedOver && state.Node(active.NodeId) is { IsDown: false }) // the active copy still has the data
             return null;
         return state.Volumes.StartingWith($"{active.Name}/").Select(pair => pair.Value)
-            .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, Removal.Length: 0 })
-            .Where(copy => copy.DataId == dataId && state.Node(copy.NodeId) is { IsDown: false })
+            .Where(copy => copy is { IsStale: true, IsIncomplete: false, IsCreated: true, RemovalId.Length: 0 })
+            .Where(copy => copy.LineageId == lineageId && state.Node(copy.NodeId) is { IsDown: false })
             .Where(copy => copy.Generation > snapshot.Time.ToUnixTimeMilliseconds()) // about when it became stale
             .MaxBy(copy => copy.Generation);
     }
@@ -173,7 +173,7 @@ public sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHi
         {
             Id = RunGroups.RunIdOf(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
             Volume = volume, Source = volume, Snapshot = match.Id,
-            DataId = history.AcceptanceOf(volume).DataIdAfterRestoreOf(match),
+            LineageId = history.AcceptanceOf(volume).LineageIdAfterRestoreOf(match),
             Settings = run.Settings with { Repository = listing!.Repository, Command = [] },
         };
     }

@@ -38,8 +38,8 @@ public static class RestoreEffects
         if (run.LoadsIntoNewVolume && copies is [var replaced])
             foreach (var risk in DumpLoadRisks(state, run, replaced, target))
                 yield return risk;
-        if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } refusal)
-            yield return $"the volume's tasks will wait after the restore, because {refusal}";
+        if (new RestoreTargets(state, run.Namespace, run.Volume).SchedulingProblemOn(target) is { } rejection)
+            yield return $"the volume's tasks will wait after the restore, because {rejection}";
         foreach (var copy in copies)
             if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
                 yield return warning;
@@ -48,7 +48,7 @@ public static class RestoreEffects
     /// <summary>The risks of loading a dump into a node's new copy of the volume, replacing the present one.</summary>
     private static IEnumerable<string> DumpLoadRisks(StateSnapshot state, BackupRun run, Volume present, Node target)
     {
-        var dropsFiles = !run.CopiesFiles && !run.UsesScratchService;
+        var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService;
         if (dropsFiles && state.Node(present.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(present))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
         if (LoadReadiness.WriterOf(state, present) is { } writer && UsesHostNetwork(state.SpecOf(writer), target))
@@ -57,5 +57,5 @@ public static class RestoreEffects
     }
 
     private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
-        !node.Description.RunsImages || spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
+        !node.Description.RunsContainers || spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
 }

@@ -44,12 +44,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
     /// <returns>the task that writes to the source, if no service mounts the target; otherwise null</returns>
-    public ServiceTask? TaskToCloneForScratch(string source)
+    public ServiceTask? TaskToCloneForRestore(string source)
     {
         if (state.Format < Formats.Version05 || source == name || BackupPolicy.IsTemplate(name))
             return null;
         var isMounted = new VolumeSiblings(state, ns).ServicesOf(name).Any();
-        return isMounted ? null : ScratchServices.SourceTaskOf(state, ns, source);
+        return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
     }
 
     /// <summary>Records which other volumes of the same tasks the caller may not restore with this one.</summary>
@@ -82,12 +82,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { Settings = settings };
     }
 
-    public BackupRun InScratchService(BackupRun run, ServiceTask sourceTask)
+    public BackupRun InTemporaryService(BackupRun run, ServiceTask sourceTask)
     {
         // Prefer the source task's node: it has the image, and also the repository if that is a local folder.
         var sourceNode = options.Node is null && sourceTask.NodeId is { } id ? state.Node(id) : null;
         var node = sourceNode is { IsReady: true, IsSchedulable: true } ? sourceNode : RequireTargetNode();
-        return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesScratchService = true };
+        return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }
 
     public BackupRun Place(BackupRun run) => PlaceReplicaDump(run)
@@ -124,7 +124,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         if (!isExplicitDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, template));
         if (isOneReplica && !options.HasCommand)
-            throw WholeServiceRefusal(template);
+            throw WholeServiceError(template);
         if (!hasCommand)
             throw StorageException.Invalid(
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
@@ -136,12 +136,12 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         var assigned = new ReplicaRun(state, run).Assign();
         var copy = new ReplicaRun(state, assigned).RequireCopy();
         if (isOneReplica && copy.DisplayName != name)
-            throw WholeServiceRefusal(template);
+            throw WholeServiceError(template);
         CommandTargets.Find(state, run, copy);
     }
 
     /// <summary>A user who names one replica may not expect the others to lose their newer data.</summary>
-    private StorageException WholeServiceRefusal(string template) =>
+    private StorageException WholeServiceError(string template) =>
         StorageException.Conflict($"volume {name} is a replica, and a dump replaces the data of all members. To do "
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
@@ -169,7 +169,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     private bool CanDuplicate(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
-        var isSupported = state.Format >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores);
+        var isSupported = state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
         if (!isSupported || !copy.IsBound)
             return false;
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })

@@ -74,12 +74,12 @@ public sealed class RestoreTargets(StateSnapshot state, string ns, string volume
             return $"node {host} is not ready";
         if (node.Spec.Availability == Availability.Drain)
             return $"node {host} is drained: choose another one with --node";
-        if (!node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
+        if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
             return $"the runtime of node {host} has no volumes";
         if (Array.Find(Services, service => IsAtReplicaLimit(service, node)) is { } limited)
             return $"node {host} has reached the --replicas-max-per-node of service {limited.Spec.Name}: raise it, "
                 + "or use another node";
-        return Array.Find(Services, service => !PlacementFit.Allows(node, service.Spec)) is { } blocker
+        return Array.Find(Services, service => !NodeEligibility.Allows(node, service.Spec)) is { } blocker
             ? $"the constraints of service {blocker.Spec.Name} exclude node {host}: change them, or choose another node"
             : null;
     }

@@ -20,7 +20,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
 {
     private const string ReplacedError = "the volume was replaced during the restore";
 
-    private readonly VolumeDraft _volumes = new(state, now);
+    private readonly VolumeChangeSet _volumes = new(state, now);
 
     public BackupRun[] Runs => field ??= RunGroups.RunsOf(state, run);
 
@@ -39,7 +39,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     {
         null => $"node {hostname} was removed",
         { IsDown: true } => $"node {hostname} is down",
-        _ when !node.Description.Abilities.HasFlag(AgentAbilities.VolumeTransfers) =>
+        _ when !node.Description.Capabilities.HasFlag(AgentCapabilities.VolumeTransfers) =>
             $"node {hostname} runs an older version of swarmnet: upgrade it",
         _ => null,
     };
@@ -140,7 +140,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         if (run.Replica is not null && new ReplicaRun(state, run).Retry(result) is { } retry)
             return Enter(retry.Phase, [retry]);
         if (result.IsEmptied && ActiveCopies(run) is [var emptied] && IsLockedBy(emptied, run))
-            return RestartWithNewDataId(emptied, result.Error);
+            return RestartWithNewLineageId(emptied, result.Error);
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Note.Length > 0 && state.Format >= Formats.Version05)
             next = next with { Note = result.Note };
@@ -191,9 +191,9 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         Reason = member.IsRestore ? "being restored" : "being backed up",
     };
 
-    private ImmutableArray<Change> RestartWithNewDataId(Volume emptied, string error)
+    private ImmutableArray<Change> RestartWithNewLineageId(Volume emptied, string error)
     {
-        _volumes.Put(emptied with { Origin = run.Id });
+        _volumes.Put(emptied with { StoredDataId = run.Id });
         // The other runs of a group are in progress, so a run in a group only repeats its step.
         return run.Group.Length > 0
             ? Enter(run.Phase, [run.WithWarning(error).WithWarning(ReplacedWarning(run))])
@@ -260,7 +260,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
-        foreach (var member in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithDataId(history)])
+        foreach (var member in run.Replica is null ? Runs : [new ReplicaRun(state, run).WithLineageId(history)])
             prepared.Add(PrepareBackup(member, history, catalog, warnings));
         var stopsTasks = SnapshotNames.KindOf(run) == SnapshotNames.Stop;
         return Enter(stopsTasks ? BackupPhase.Precopying : BackupPhase.Saving,
@@ -276,7 +276,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
                 earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
             warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
                 + "new one was created");
-        var dataId = CheckDataId(member, history, warnings);
+        var lineageId = CheckLineageId(member, history, warnings);
         // Only the snapshots of this cluster, and of the clusters that it was restored from, can be a parent.
         var related = history.SnapshotsOf(member.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
         if (related is [.., var newest] && history.Owners.HasDiverged(newest))
@@ -285,27 +285,27 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == SnapshotNames.KindOf(run));
         return member with
         {
-            Parent = parent?.Id ?? "", DataId = dataId,
+            Parent = parent?.Id ?? "", LineageId = lineageId,
             IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Format >= Formats.DataSafety,
         };
     }
 
     /// <summary>Adds warnings if the volume was replaced, or if the backup will miss some of its data.</summary>
     /// <returns>the ID of the volume's accepted data; empty unless there is exactly one copy</returns>
-    private string CheckDataId(BackupRun member, SnapshotHistory history, List<string> warnings)
+    private string CheckLineageId(BackupRun member, SnapshotHistory history, List<string> warnings)
     {
         Volume?[] copies = run.Replica is null ? [.. ActiveCopies(member)] : [new ReplicaRun(state, member).Copy];
         if (copies is not [{ } copy])
             return "";
-        var dataId = member.AcceptsData
-            ? copy.DataId
-            : history.AcceptanceOf(member.Volume).AcceptedDataId(copy, member.Settings.Repository);
-        if (dataId != copy.DataId)
+        var lineageId = member.AcceptsData
+            ? copy.LineageId
+            : history.AcceptanceOf(member.Volume).AcceptedLineageId(copy, member.Settings.Repository);
+        if (lineageId != copy.LineageId)
             warnings.Add(ReplacedWarning(member));
         var isDump = SnapshotNames.KindOf(run) == SnapshotNames.Dump;
         if (!isDump && AnonymousVolumeWarnings.WarningOf(state, copy) is { Length: > 0 } unsaved)
             warnings.Add(unsaved);
-        return dataId;
+        return lineageId;
     }
 
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
@@ -342,20 +342,20 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
     private ImmutableArray<Change> BeginDumpLoad()
     {
         var oldCopies = ActiveCopies(run);
-        if (oldCopies.Length > 1 || (oldCopies.Length == 0 && !run.UsesScratchService))
+        if (oldCopies.Length > 1 || (oldCopies.Length == 0 && !run.UsesTemporaryService))
             return Fail(ReplacedError);
-        var scratch = run.UsesScratchService ? ScratchServices.Create(state, run, now) : [];
-        if (run.UsesScratchService && scratch.IsEmpty)
+        var temporary = run.UsesTemporaryService ? TemporaryServices.Create(state, run, now) : [];
+        if (run.UsesTemporaryService && temporary.IsEmpty)
             return Fail($"no service writes to volume {run.Source} any more");
         DumpLoads.Begin(_volumes, NewCopyOf(run)!, oldCopies.SingleOrDefault(), run.CopiesFiles);
-        return Enter(BackupPhase.Starting, [run]).AddRange(scratch);
+        return Enter(BackupPhase.Starting, [run]).AddRange(temporary);
     }
 
     private ImmutableArray<Change> EndRestore(BackupRun[] runs)
     {
         foreach (var member in runs)
-            if (member.DataId.Length > 0 && ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
-                _volumes.Put(copy with { Origin = member.DataId });
+            if (member.LineageId.Length > 0 && ActiveCopies(member) is [var copy] && copy.NodeId == member.NodeId)
+                _volumes.Put(copy with { StoredDataId = member.LineageId });
         return ReleaseAndEnter(BackupPhase.Succeeded, runs.Select(WithUndoAdvice));
     }
 
@@ -409,7 +409,7 @@ public sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeO
         foreach (var copy in locked)
             VolumeLocks.Release(_volumes, copy);
         return Enter(phase, runs.Select(member => WithOutcome(member, hasFailed: phase == BackupPhase.Failed)))
-            .AddRange(taskChanges).AddRange(ScratchServices.Remove(state, run));
+            .AddRange(taskChanges).AddRange(TemporaryServices.Remove(state, run));
     }
 
     /// <summary>Records the details of a failure, and the downtime. Pruning does not count as downtime.</summary>

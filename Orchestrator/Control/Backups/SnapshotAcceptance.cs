@@ -30,12 +30,12 @@ public sealed class SnapshotAcceptance
         _succeededRuns =
         [
             .. catalog.Runs[BackupPolicy.KeyOf(ns, volume)]
-                .Where(run => run is { Phase: BackupPhase.Succeeded, DataId.Length: > 0 })
+                .Where(run => run is { Phase: BackupPhase.Succeeded, LineageId.Length: > 0 })
                 .OrderBy(run => run.PhaseStartedAt),
         ];
         _replaced =
         [
-            .. snapshots.Where(s => SnapshotNames.ReplacedDataIdOf(s) is not null).Concat(InferUntaggedReplaced())
+            .. snapshots.Where(s => SnapshotNames.ReplacedLineageIdOf(s) is not null).Concat(InferUntaggedReplaced())
                 .Select(s => s.Id),
         ];
         MarkEmptied();
@@ -67,21 +67,21 @@ public sealed class SnapshotAcceptance
     public bool IsEmptied(ResticSnapshot snapshot) => _emptied.Contains(snapshot.Id);
 
     /// <summary>Restoring a replaced snapshot accepts its data ID, unless it was taken just before a restore.</summary>
-    public string DataIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.DataIdOf(
+    public string LineageIdAfterRestoreOf(ResticSnapshot snapshot) => SnapshotNames.LineageIdOf(
         IsReplaced(snapshot) && !SnapshotNames.IsSafetySnapshot(snapshot) ? snapshot : LastAccepted ?? snapshot);
 
     /// <summary>The ID of the accepted data. If the copy has another data ID, the volume was replaced.</summary>
-    public string AcceptedDataId(Volume copy, BackupRepository repository)
+    public string AcceptedLineageId(Volume copy, BackupRepository repository)
     {
         var last = LastAccepted;
-        if (last is not null && SnapshotNames.HasDataId(last))
-            return SnapshotNames.DataIdOf(last);
+        if (last is not null && SnapshotNames.HasLineageId(last))
+            return SnapshotNames.LineageIdOf(last);
         if (last is not null)
-            return StillContainsDataOf(copy, last) ? copy.DataId : SnapshotNames.DataIdOf(last);
+            return StillContainsDataOf(copy, last) ? copy.LineageId : SnapshotNames.LineageIdOf(last);
         // No snapshot is accepted. After a failover, a repository in a local folder lacks the earlier snapshots.
-        return _snapshots.Select(SnapshotNames.ReplacedDataIdOf).LastOrDefault(dataId => dataId is not null)
-            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.DataId
-            ?? copy.DataId;
+        return _snapshots.Select(SnapshotNames.ReplacedLineageIdOf).LastOrDefault(lineageId => lineageId is not null)
+            ?? _succeededRuns.LastOrDefault(run => run.Settings.Repository.Location == repository.Location)?.LineageId
+            ?? copy.LineageId;
     }
 
     /// <summary>Whether this cluster took it, or an ancestor: a cluster that this one was restored from.</summary>
@@ -92,9 +92,9 @@ public sealed class SnapshotAcceptance
     private bool StillContainsDataOf(Volume copy, ResticSnapshot untagged)
     {
         if (!IsFromOwnCluster(untagged)
-            || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.DataIdOf(s) == copy.DataId))
+            || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageIdOf(s) == copy.LineageId))
             return false;
-        return _succeededRuns is [.., var run] ? run.DataId == copy.DataId : copy.Meta.CreatedAt <= untagged.Time;
+        return _succeededRuns is [.., var run] ? run.LineageId == copy.LineageId : copy.Meta.CreatedAt <= untagged.Time;
     }
 
     private IEnumerable<ResticSnapshot> InferUntaggedReplaced()
@@ -103,7 +103,7 @@ public sealed class SnapshotAcceptance
         return reported.Concat(reported.Count > 0 ? UntaggedSinceReplacement() : []).Concat(UntaggedAfterAccepted());
     }
 
-    private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasDataId(s));
+    private IEnumerable<ResticSnapshot> Untagged => _snapshots.Where(s => !SnapshotNames.HasLineageId(s));
 
     private bool WasReportedAsReplaced(ResticSnapshot snapshot) => _succeededRuns.Any(run =>
         !run.IsRestore && SnapshotNames.BelongsTo(snapshot, run) && LegacyMessages.FoundReplacedVolume(run));
@@ -111,18 +111,18 @@ public sealed class SnapshotAcceptance
     /// <summary>If the volume still contains unaccepted data, returns every untagged snapshot since its creation. The
     /// runs that reported those snapshots as replaced may have been deleted from the history.</summary>
     private IEnumerable<ResticSnapshot> UntaggedSinceReplacement() =>
-        _copy is { Origin: "" } copy && _succeededRuns[^1].DataId != copy.DataId
+        _copy is { StoredDataId: "" } copy && _succeededRuns[^1].LineageId != copy.LineageId
             ? Untagged.Where(s => IsFromOwnCluster(s) && s.Time > copy.Meta.CreatedAt)
             : [];
 
     /// <summary>A snapshot's "replaces" tag, or a restored volume's data ID, identifies an accepted snapshot. Returns
     /// the untagged snapshots after the accepted one, up to the tagged snapshot or the restore.</summary>
     private IEnumerable<ResticSnapshot> UntaggedAfterAccepted() => _snapshots
-        .DistinctBy(SnapshotNames.ReplacedDataIdOf)
-        .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedDataIdOf(later), later.Time))
-        .Concat(_copy is null ? [] : UntaggedBetween(_copy.DataId, _copy.Meta.CreatedAt));
+        .DistinctBy(SnapshotNames.ReplacedLineageIdOf)
+        .SelectMany(later => UntaggedBetween(SnapshotNames.ReplacedLineageIdOf(later), later.Time))
+        .Concat(_copy is null ? [] : UntaggedBetween(_copy.LineageId, _copy.Meta.CreatedAt));
 
-    /// <param name="dataId">identifies the snapshot to start after: each untagged one has a unique data ID</param>
-    private IEnumerable<ResticSnapshot> UntaggedBetween(string? dataId, DateTimeOffset end) =>
-        Untagged.SkipWhile(s => SnapshotNames.DataIdOf(s) != dataId).Skip(1).Where(s => s.Time < end);
+    /// <param name="lineageId">identifies the snapshot to start after: each untagged one has a unique data ID</param>
+    private IEnumerable<ResticSnapshot> UntaggedBetween(string? lineageId, DateTimeOffset end) =>
+        Untagged.SkipWhile(s => SnapshotNames.LineageIdOf(s) != lineageId).Skip(1).Where(s => s.Time < end);
 }

@@ -17,7 +17,7 @@ public static class SnapshotNames
 
     private const string KindPrefix = "kind=";
     private const string ClusterPrefix = "cluster=";
-    private const string DataIdPrefix = "lineage="; // a move keeps a volume's data ID; a reset changes it
+    private const string LineageIdPrefix = "lineage="; // a move keeps a volume's data ID; a reset changes it
     private const string ReplacesPrefix = "replaces=";
     private const string SiblingPrefix = "with=";
     private const string AcceptedTag = "accepted";
@@ -27,7 +27,7 @@ public static class SnapshotNames
     /// <summary>Followed by the id of the group, a slash and the number of its volumes.</summary>
     private const string GroupPrefix = "set=";
 
-    private const int DataIdLength = 16;
+    private const int LineageIdLength = 16;
 
     /// <summary>Only a volume's host name contains a slash, so it never collides with the cluster's.</summary>
     public static string HostOf(string ns, string volume) =>
@@ -47,7 +47,7 @@ public static class SnapshotNames
 
     /// <summary>Tags a safety snapshot, taken before a dump is loaded. It is never restored by default.</summary>
     public static ImmutableArray<string> SafetySnapshotTagsOf(Cluster cluster, Volume copy) =>
-        [.. OwnerTags(cluster), KindPrefix + Dump, DataIdPrefix + copy.Id, ReplacesPrefix + copy.DataId,
+        [.. OwnerTags(cluster), KindPrefix + Dump, LineageIdPrefix + copy.Id, ReplacesPrefix + copy.LineageId,
             SafetySnapshotTag];
 
     public static bool IsSafetySnapshot(ResticSnapshot snapshot) => snapshot.Tags.Contains(SafetySnapshotTag);
@@ -58,9 +58,9 @@ public static class SnapshotNames
     {
         List<string> tags = [.. OwnerTags(cluster), KindPrefix + KindOf(run)];
         if (copy is not null)
-            tags.Add(DataIdPrefix + copy.DataId);
-        if (copy is not null && copy.DataId != run.DataId)
-            tags.Add(ReplacesPrefix + run.DataId);
+            tags.Add(LineageIdPrefix + copy.LineageId);
+        if (copy is not null && copy.LineageId != run.LineageId)
+            tags.Add(ReplacesPrefix + run.LineageId);
         if (run.AcceptsData)
             tags.Add(AcceptedTag);
         if (run.Group.Length > 0)
@@ -77,14 +77,14 @@ public static class SnapshotNames
     /// <summary>The user confirmed with <c>--accept</c> that this data supersedes the earlier snapshots.</summary>
     public static bool IsAccepted(ResticSnapshot snapshot) => snapshot.Tags.Contains(AcceptedTag);
 
-    public static bool HasDataId(ResticSnapshot snapshot) => ValuesOf(snapshot, DataIdPrefix).Any();
+    public static bool HasLineageId(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).Any();
 
     /// <summary>A snapshot from before version 0.4 has no data ID tag, so a prefix of its own ID is used.</summary>
-    public static string DataIdOf(ResticSnapshot snapshot) => ValuesOf(snapshot, DataIdPrefix).FirstOrDefault()
-        ?? snapshot.Id[..Math.Min(DataIdLength, snapshot.Id.Length)];
+    public static string LineageIdOf(ResticSnapshot snapshot) => ValuesOf(snapshot, LineageIdPrefix).FirstOrDefault()
+        ?? snapshot.Id[..Math.Min(LineageIdLength, snapshot.Id.Length)];
 
     /// <returns>the ID of the last known good data, if the snapshot has another data ID; otherwise null</returns>
-    public static string? ReplacedDataIdOf(ResticSnapshot snapshot) =>
+    public static string? ReplacedLineageIdOf(ResticSnapshot snapshot) =>
         ValuesOf(snapshot, ReplacesPrefix).FirstOrDefault();
 
     /// <returns>the snapshot's consistency group; null for a volume that was backed up alone</returns>

@@ -54,13 +54,13 @@ internal sealed class SnapshotRetention(
         // The rules are applied separately to the snapshots without defects, so that others cannot displace them.
         var good = all.FindAll(snapshot => history.DefectOf(volume, snapshot) is null);
         // Each reset gives the volume a new data ID. Data written after the last good snapshot may be valuable too.
-        var newestPerDataId = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
-            .Where(SnapshotNames.HasDataId).DistinctBy(SnapshotNames.DataIdOf);
+        var newestPerLineageId = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
+            .Where(SnapshotNames.HasLineageId).DistinctBy(SnapshotNames.LineageIdOf);
         // An emptied volume counts as data loss, so keep the snapshot that records that the user has accepted it.
         var acceptedEmpty = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
-            [.. Retain(rules, good), .. Retain(rules, all), .. newestPerDataId, .. acceptedEmpty, .. recent];
+            [.. Retain(rules, good), .. Retain(rules, all), .. newestPerLineageId, .. acceptedEmpty, .. recent];
         return _keptIdsByVolume[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

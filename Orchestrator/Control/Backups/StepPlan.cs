@@ -228,7 +228,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         // Never expire the new snapshot, which looks old if the node's clock is behind.
         var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.BelongsTo(item, member));
         var node = run.NodeId is { } id ? state.Node(id)?.Description : null;
-        if (node is null || node.Abilities.HasFlag(AgentAbilities.DataSafety))
+        if (node is null || node.Capabilities.HasFlag(AgentCapabilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxSnapshotsToForget).Select(item => item.Id)] };
         // A version 0.3 agent supports only restic's retention, which ignores groups, wiped volumes and minimum age.
         if (expired.Any())

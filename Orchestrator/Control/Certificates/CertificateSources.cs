@@ -17,8 +17,8 @@ public static class CertificateSources
 
     /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why no certificate may be ordered for the host from the ACME CA, or null</returns>
-    public static string? AcmeRefusal(AcmeSettings settings, string host, string ns) =>
-        DnsRefusal(settings, host, ns) ?? (IsRefusedByCa(settings, host)
+    public static string? AcmeRejection(AcmeSettings settings, string host, string ns) =>
+        DnsRejection(settings, host, ns) ?? (IsRejectedByCa(settings, host)
             ? $"Let's Encrypt issues no certificate for the private or reserved name {host}: use --domain-tls auto, "
                 + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
             : null);
@@ -27,7 +27,7 @@ public static class CertificateSources
     /// HTTP-01 in that zone, because all namespaces share one ACME account whose validations the CA reuses.</summary>
     /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
-    public static string? DnsRefusal(AcmeSettings settings, string host, string ns)
+    public static string? DnsRejection(AcmeSettings settings, string host, string ns)
     {
         if (settings.DnsDomainOf(host) is not { } domain)
             return DomainName.IsWildcard(host) ? WildcardProblem(host) : null;
@@ -39,18 +39,18 @@ public static class CertificateSources
     }
 
     /// <summary>The hosts, in all namespaces, that the new settings would newly deny an ACME certificate.</summary>
-    public static IEnumerable<(Service Service, string Host)> RefusedBy(StateSnapshot state, AcmeSettings next) =>
-        from service in state.Unscoped.Services.Values
+    public static IEnumerable<(Service Service, string Host)> RejectedBy(StateSnapshot state, AcmeSettings next) =>
+        from service in state.AllNamespaces.Services.Values
         from host in HostsOf(service.Spec)
-        where DnsRefusal(next, host, service.Namespace) is not null
-        let usesAcme = Of(state.Unscoped, service, host) == CertificateSource.Acme
+        where DnsRejection(next, host, service.Namespace) is not null
+        let usesAcme = Of(state.AllNamespaces, service, host) == CertificateSource.Acme
         where usesAcme
-            ? DnsRefusal(SettingsOf(state), host, service.Namespace) is null
-            : Of(state.Unscoped, next, service.Spec, host) == CertificateSource.Acme
+            ? DnsRejection(SettingsOf(state), host, service.Namespace) is null
+            : Of(state.AllNamespaces, next, service.Spec, host) == CertificateSource.Acme
         select (service, host);
 
     /// <returns>why the staging CA must not replace the host's stored certificate, or null</returns>
-    public static string? StagingRefusal(AcmeSettings settings, DomainCertificate row, DateTimeOffset now) =>
+    public static string? StagingRejection(AcmeSettings settings, DomainCertificate row, DateTimeOffset now) =>
         settings.DirectoryUrl == AcmeSettings.LetsEncryptStaging
         && row.Current is { Source: not CertificateSource.Internal, Origin: not AcmeSettings.LetsEncryptStaging } kept
         && kept.NotAfter > now
@@ -83,7 +83,7 @@ public static class CertificateSources
     /// <summary>DNS-01 can validate wildcards and private hosts. Without it, they need another source.</summary>
     private static CertificateSource DefaultOf(AcmeSettings settings, string host)
     {
-        if (IsRefusedByCa(settings, host))
+        if (IsRejectedByCa(settings, host))
             return CertificateSource.Internal;
         if (settings.DnsDomainOf(host) is not null)
             return CertificateSource.Acme;
@@ -92,6 +92,6 @@ public static class CertificateSources
         return DomainName.IsPrivate(host) ? CertificateSource.Internal : CertificateSource.Acme;
     }
 
-    private static bool IsRefusedByCa(AcmeSettings settings, string host) =>
+    private static bool IsRejectedByCa(AcmeSettings settings, string host) =>
         DomainName.IsReserved(host) && AcmeSettings.IsLetsEncrypt(settings.DirectoryUrl);
 }

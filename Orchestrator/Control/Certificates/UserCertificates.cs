@@ -36,7 +36,7 @@ public static class UserCertificates
         string? HostProblem(string host) => CertificateSources.Of(state, spec, host) switch
         {
             CertificateSource.Acme =>
-                CertificateSources.AcmeRefusal(CertificateSources.SettingsOf(state), host, spec.Namespace),
+                CertificateSources.AcmeRejection(CertificateSources.SettingsOf(state), host, spec.Namespace),
             CertificateSource.Secret => Find(files, host).Problem,
             _ => null,
         };

@@ -15,7 +15,7 @@ public static class AuthServers
 
     public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service site, AuthAddress address)
     {
-        state = state.Unscoped;
+        state = state.AllNamespaces;
         var ns = NamespaceOf(site, address);
         var (service, port) = Find(state.In(ns), address);
 
@@ -44,7 +44,7 @@ public static class AuthServers
             var (server, problem) = Resolve(state, site, address);
             if (server is null)
                 return problem;
-            if (!state.Unscoped.TasksOf(server.Service).Values.Any(task => task.Status.IsServing))
+            if (!state.AllNamespaces.TasksOf(server.Service).Values.Any(task => task.Status.IsServing))
                 return $"service {address.Name} has no ready task";
         }
         return null;
@@ -58,8 +58,8 @@ public static class AuthServers
             .Except(GatewayOptions.AuthAddressesOf(old?.Spec.Labels ?? StringMap.Empty))
         let ns = NamespaceOf(desired, address)
         where ns != desired.Namespace
-        let service = Find(state.Unscoped.In(ns), address).Service
-        where service is null || !ShareNetwork(state.Unscoped, desired, service)
+        let service = Find(state.AllNamespaces.In(ns), address).Service
+        where service is null || !ShareNetwork(state.AllNamespaces, desired, service)
         select $"--domain-forward-auth: {Resolve(state, desired, address).Problem}").FirstOrDefault();
 
     public static bool IsServer(StateSnapshot state, ServiceId id) => ReferencesOf(state).Contains(id);
@@ -67,7 +67,7 @@ public static class AuthServers
     /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> ProtectedServicesOf(StateSnapshot state, ServiceId server) =>
         ReferencesOf(state)[server].Where(reference => !reference.IsFromOldSpec).Select(reference => reference.Site)
-            .Distinct().Select(id => state.Unscoped.Service(id)!);
+            .Distinct().Select(id => state.AllNamespaces.Service(id)!);
 
     /// <summary>For each address that resolves differently after a change, the IDs of its site and server.</summary>
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after)
@@ -87,7 +87,7 @@ public static class AuthServers
     }
 
     private static ILookup<ServiceId, AuthReference> ReferencesOf(StateSnapshot snapshot) =>
-        ReferencesByServer.GetValue(snapshot.Unscoped, static state => (
+        ReferencesByServer.GetValue(snapshot.AllNamespaces, static state => (
             from site in SitesIn(state)
             let current = GatewayOptions.AuthAddressesOf(site.Spec.Labels).ToList()
             from address in current.Union(OldSpecAddressesOf(state, site))
@@ -96,14 +96,14 @@ public static class AuthServers
             select new AuthReference(site.Id, address.Url, server, !current.Contains(address)))
             .ToLookup(reference => reference.Server.Service));
 
-    private static IEnumerable<Service> SitesIn(StateSnapshot state) => RouteClaims
-        .ServicesWithPrefix(state, RouteClaims.OnForwardAuth)
-        .UnionBy(RouteClaims.ServicesWithPrefix(state, RouteClaims.OnEarlierRules), service => service.Id);
+    private static IEnumerable<Service> SitesIn(StateSnapshot state) => RouteIndexKeys
+        .ServicesWithPrefix(state, RouteIndexKeys.OnForwardAuth)
+        .UnionBy(RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnEarlierRules), service => service.Id);
 
     /// <summary>The auth addresses of old specs, which still apply during a rolling update. The result must not depend
     /// on tasks, because <see cref="Affected"/> reuses the cached references when only tasks have changed.</summary>
     private static IEnumerable<AuthAddress> OldSpecAddressesOf(StateSnapshot state, Service site) =>
-        state.Claims.ContainsKey(RouteClaims.OnEarlierRules + site.Key)
+        state.IndexEntries.ContainsKey(RouteIndexKeys.OnEarlierRules + site.Key)
             ? state.RevisionsOf(site.Id).Select(revision => revision.Spec.Labels)
                 .Append(site.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
             : [];
@@ -132,6 +132,6 @@ public static class AuthServers
         state.In(site.Namespace).NetworksOf(site.Spec).Where(network => !network.Spec.Ingress)
             .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
-    /// <param name="IsFromOldSpec">only an old spec has the address; see <see cref="ServedSpecs"/></param>
+    /// <param name="IsFromOldSpec">only an old spec has the address; see <see cref="EffectiveSpecs"/></param>
     private sealed record AuthReference(ServiceId Site, string Url, AuthServer Server, bool IsFromOldSpec);
 }

@@ -17,7 +17,7 @@ public static class DomainPages
     public static IEnumerable<string> Affected(StateSnapshot before, StateSnapshot after) =>
         from change in MapDifference.Between(before.Configs, after.Configs)
         let config = (change.After ?? change.Before)!
-        from service in RouteClaims.ServicesWithPrefix(after, RouteClaims.OnConfig(config.Namespace, config.Name))
+        from service in RouteIndexKeys.ServicesWithPrefix(after, RouteIndexKeys.OnConfig(config.Namespace, config.Name))
         select service.Key;
 
     /// <returns>why a config that the old spec did not name cannot be used, or null</returns>

@@ -19,7 +19,7 @@ internal static class DomainRollback
         var earlierSpec = state.RevisionsOf(restoredRevision.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
         var earlierSpecWithDomains =
-            ServedSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
+            EffectiveSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
         var adjusted = WithPorts(merged, earlierSpecWithDomains);
         if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(restoredRevision.ServiceId) is { } service)
             adjusted = EarlierPaths.WithStripPrefixOf(
@@ -52,12 +52,12 @@ internal static class DomainRollback
 
     private static ServiceSpec WithPerRouteBackendTls(ServiceSpec spec, ServiceSpec earlierSpec)
     {
-        var (current, earlier) = (RouteOptions.Scoped.Of(spec), RouteOptions.Scoped.Of(earlierSpec));
+        var (current, earlier) = (RouteOptions.Overrides.Of(spec), RouteOptions.Overrides.Of(earlierSpec));
         return current.Any(IsBackendTls) || earlier.Any(IsBackendTls)
-            ? ScopedOptions.WithItems(spec, current.RemoveAll(IsBackendTls).Concat(earlier.Where(IsBackendTls)))
+            ? RouteOverrides.WithItems(spec, current.RemoveAll(IsBackendTls).Concat(earlier.Where(IsBackendTls)))
             : spec;
 
-        static bool IsBackendTls(ScopedOption item) => item.Option == RouteOptions.BackendTls;
+        static bool IsBackendTls(RouteOverride item) => item.Option == RouteOptions.BackendTls;
     }
 
     /// <summary>Restores the port of each route (<c>HOST/PATH=PORT</c>). A new route gets the port of the earlier route

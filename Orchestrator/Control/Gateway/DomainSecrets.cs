@@ -7,16 +7,16 @@ namespace Orchestrator.Control.Gateway;
 public static class DomainSecrets
 {
     /// <summary>Includes the configs with error and maintenance pages.</summary>
-    public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec)
-        ? GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<TaskFile>()
+    public static IEnumerable<SecretOrConfig> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec)
+        ? GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<SecretOrConfig>()
             .Concat(DomainPages.Of(state, spec))
         : [];
 
-    public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) => file switch
+    public static IEnumerable<Service> UsersOf(StateSnapshot state, SecretOrConfig file) => file switch
     {
         { IsReplaced: true } => [],
-        Secret => RouteClaims.ServicesWithPrefix(state, RouteIndex.OnSecret(file.Namespace, file.Name)),
-        _ => RouteClaims.ServicesWithPrefix(state, RouteClaims.OnConfig(file.Namespace, file.Name)),
+        Secret => RouteIndexKeys.ServicesWithPrefix(state, RouteIndex.OnSecret(file.Namespace, file.Name)),
+        _ => RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnConfig(file.Namespace, file.Name)),
     };
 
     /// <returns>why a newly referenced htpasswd secret cannot be used, or null</returns>

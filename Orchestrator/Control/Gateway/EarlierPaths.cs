@@ -17,7 +17,7 @@ internal static class EarlierPaths
         var notDropped = routes.Concat(GatewayOptions.RoutesOf(specAtTemplateChange));
         var dropped = GatewayOptions.Domains.Of(earlier)
             .ExceptBy(notDropped.Select(GatewayOptions.NameOf), GatewayOptions.NameOf).Where(MayRestore).ToList();
-        return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped.Select(WithNewPort)));
+        return dropped.Count == 0 ? spec : RouteCutovers.WithRoutes(spec, routes.Concat(dropped.Select(WithNewPort)));
 
         bool MayRestore(HttpRoute route) => routes.Any(other => other.Host == route.Host)
             && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null;
@@ -35,16 +35,16 @@ internal static class EarlierPaths
     public static ServiceSpec WithStripPrefixOf(ServiceSpec spec, ServiceSpec earlier)
     {
         var option = GatewayOptions.StripPrefix;
-        var overrides = RouteOptions.Scoped.Of(spec);
-        var earlierOverrides = RouteOptions.Scoped.Of(earlier).Where(item => item.Option == option).ToList();
+        var overrides = RouteOptions.Overrides.Of(spec);
+        var earlierOverrides = RouteOptions.Overrides.Of(earlier).Where(item => item.Option == option).ToList();
         var isUnchanged = option.Of(spec) == option.Of(earlier)
             && overrides.Where(item => item.Option == option).SequenceEqual(earlierOverrides);
         // If no earlier route had a path prefix to strip, the new value affects only new routes, so it is kept.
         if (isUnchanged || GatewayOptions.Domains.Of(earlier).All(route => route.Path.Length == 0))
             return spec;
         var labels = spec.Labels.Remove(option.Label);
-        var stillRouted = earlierOverrides.Where(item => ScopedOptions.IsServed(item, GatewayOptions.Domains.Of(spec)));
-        return ScopedOptions.WithItems(
+        var stillRouted = earlierOverrides.Where(item => RouteOverrides.IsServed(item, GatewayOptions.Domains.Of(spec)));
+        return RouteOverrides.WithItems(
             spec with { Labels = option.TextIn(earlier) is { } text ? labels.Add(option.Label, text) : labels },
             overrides.Where(item => item.Option != option).Concat(stillRouted));
     }

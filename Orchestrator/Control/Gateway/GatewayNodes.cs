@@ -11,11 +11,11 @@ public static class GatewayNodes
 
     /// <summary>Agents before version 0.4 ignore the placement, and would always bind ports 80 and 443.</summary>
     public static bool IsSupportedBy(this GatewayPlacement gateway, Node node) =>
-        gateway.IsDefault || node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
+        gateway.IsDefault || node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
 
     /// <summary>Whether a task or container publishes the TCP port. The gateway does not take such a port.</summary>
     public static bool IsPublished(StateSnapshot state, Node node, uint port) =>
-        !state.Unscoped.UsageOf(node.Id).IsFree(new HostPort(PortProtocol.Tcp, port));
+        !state.AllNamespaces.AllocatedOn(node.Id).IsFree(new HostPort(PortProtocol.Tcp, port));
 
     /// <returns>why this update must not add the node to the gateway or remove it; null if it may</returns>
     public static string? ChangeProblem(StateSnapshot state, Node node, Node next)

@@ -67,12 +67,12 @@ public static class HttpServices
     {
         var spec = service.Spec;
         if (RouteOptions.All.Any(option => option.Validate(option.TextIn(spec)) is not null)
-            || ScopedOptions.Problem(spec) is not null)
+            || RouteOverrides.Problem(spec) is not null)
             return [];
         return
         [
-            .. from scope in ScopedOptions.ScopesOf(spec)
-               let scoped = spec with { Labels = ScopedOptions.LabelsAt(spec, scope.Host, scope.Path) }
+            .. from scope in RouteOverrides.ScopesOf(spec)
+               let scoped = spec with { Labels = RouteOverrides.LabelsAt(spec, scope.Host, scope.Path) }
                let policy = PolicyOf(state, service, scoped)
                select new RouteScope { Host = scope.Host, Path = scope.Path, Policy = policy },
         ];

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Gateway;
 /// for the whole service. A page that a user set manually survives stack deployments and rollbacks. Pure.</summary>
 public static class MaintenancePages
 {
-    public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Scoped.Of(spec).Where(IsPage)
+    public static IEnumerable<string> ScopesOf(ServiceSpec spec) => RouteOptions.Overrides.Of(spec).Where(IsPage)
         .Select(item => item.Route).Concat(RouteOptions.MaintenancePage.IsSet(spec) ? [""] : []);
 
     /// <summary>The scopes whose page counts as manual after an update: it was so before, or a user adds it.</summary>
@@ -25,10 +25,10 @@ public static class MaintenancePages
         var option = RouteOptions.MaintenancePage;
         if (old.ManualMaintenance.Contains("") && !option.IsSet(spec) && option.TextIn(old.Spec) is { } page)
             spec = spec with { Labels = spec.Labels.SetItem(option.Label, page) };
-        var overrides = RouteOptions.Scoped.Of(spec);
-        var missing = RouteOptions.Scoped.Of(old.Spec).Where(item => IsManual(old, item)
+        var overrides = RouteOptions.Overrides.Of(spec);
+        var missing = RouteOptions.Overrides.Of(old.Spec).Where(item => IsManual(old, item)
             && !overrides.Any(other => other.Option == option && other.Route == item.Route)).ToList();
-        return missing.Count == 0 ? spec : ScopedOptions.WithItems(spec, [.. overrides, .. missing]);
+        return missing.Count == 0 ? spec : RouteOverrides.WithItems(spec, [.. overrides, .. missing]);
     }
 
     public static ServiceSpec WithoutManual(Service service)
@@ -38,12 +38,12 @@ public static class MaintenancePages
             return spec;
         if (service.ManualMaintenance.Contains(""))
             spec = spec with { Labels = spec.Labels.Remove(RouteOptions.MaintenancePage.Label) };
-        return ScopedOptions.WithItems(spec, RouteOptions.Scoped.Of(spec).Where(item => !IsManual(service, item)));
+        return RouteOverrides.WithItems(spec, RouteOptions.Overrides.Of(spec).Where(item => !IsManual(service, item)));
     }
 
-    private static bool IsPage(ScopedOption item) =>
+    private static bool IsPage(RouteOverride item) =>
         item.Option == RouteOptions.MaintenancePage && item.Text is not null;
 
-    private static bool IsManual(Service service, ScopedOption item) =>
+    private static bool IsManual(Service service, RouteOverride item) =>
         IsPage(item) && service.ManualMaintenance.Contains(item.Route);
 }

@@ -54,7 +54,7 @@ public static class PlannedOutages
         if (replacement.Status.State == TaskState.Running)
             return GatewayOptions.Domains.IsSet(service.Spec);
         if (replacement.NodeId is null && state.Task(replacement.Restart!.Replaces) is { } oldTask)
-            return !NodeFitness.IsNodeLost(state, oldTask);
+            return !NodeEviction.IsNodeLost(state, oldTask);
         return !Restarts.IsFinal(state, replacement);
     }
 }

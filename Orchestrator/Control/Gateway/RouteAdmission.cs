@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Gateway;
 
 /// <param name="IsConflict">another service or container already uses the route or port</param>
 /// <param name="Owner">the name of the conflicting service; null unless it is in the same namespace</param>
-public sealed record RouteRefusal(string Message, bool IsConflict = false, string? Owner = null);
+public sealed record RouteRejection(string Message, bool IsConflict = false, string? Owner = null);
 
 /// <summary>Validates a service's domains and HTTP options for the gateway, the built-in ingress proxy. Pure.</summary>
 public static class RouteAdmission
@@ -14,9 +14,9 @@ public static class RouteAdmission
     private const int MaxRedirects = 10;
 
     /// <param name="service">the new or updated service, with resolved networks and secrets</param>
-    public static RouteRefusal? Check(StateSnapshot state, Service service)
+    public static RouteRejection? Check(StateSnapshot state, Service service)
     {
-        var (spec, old) = (service.Spec, state.Unscoped.Service(service.Id));
+        var (spec, old) = (service.Spec, state.AllNamespaces.Service(service.Id));
         // Errors in the spec itself come before conflicts with other services.
         var invalid = GatewayRules.Problem(spec) ?? NetworkProblem(state, spec)
             ?? DomainSecrets.BasicAuthProblem(state, spec, old?.Spec) ?? DomainProblem(state, service, old);
@@ -68,7 +68,7 @@ public static class RouteAdmission
             + "the published port, and set --domain-port to its target";
     }
 
-    private static RouteRefusal? CheckRoutes(StateSnapshot state, Service service)
+    private static RouteRejection? CheckRoutes(StateSnapshot state, Service service)
     {
         // A wildcard like *.com would block all other namespaces, so only the default one (stored as "") may use it.
         if (service.Namespace.Length > 0 && GatewayOptions.RoutesOf(service.Spec)
@@ -81,7 +81,7 @@ public static class RouteAdmission
         return RedirectLoopOf(index, service) is { } loop ? new(loop) : null;
     }
 
-    private static RouteRefusal Describe(StateSnapshot state, Service service, RouteConflict conflict)
+    private static RouteRejection Describe(StateSnapshot state, Service service, RouteConflict conflict)
     {
         var other = conflict.Other as Service;
         var name = other is not null && other.Namespace == service.Namespace ? other.Spec.Name : null;

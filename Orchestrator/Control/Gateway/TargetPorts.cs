@@ -58,13 +58,13 @@ public static class TargetPorts
 
     /// <summary>The port to save when scaling to zero, so that the next request does not wait for detection.</summary>
     /// <returns>null unless the port is known only from the sockets of the current tasks</returns>
-    public static RememberedPort? PortToCache(StateSnapshot state, Service service) =>
+    public static LastKnownPort? PortToCache(StateSnapshot state, Service service) =>
     (
         from task in state.TasksOf(service.Id).Values
         where task.Revision == service.TemplateRevision && task.Status is { IsServing: true, Detected.Exposed: 0 }
         let port = DetectedPort(state, task)
         where port > 0 && NeedsDetection(service.Spec)
-        select new RememberedPort { Revision = task.Revision, Port = port }).FirstOrDefault();
+        select new LastKnownPort { Revision = task.Revision, Port = port }).FirstOrDefault();
 
     /// <returns>0 if the spec does not determine the port</returns>
     public static int Declared(ServiceSpec spec) =>
@@ -93,7 +93,7 @@ public static class TargetPorts
     /// <summary>The task runs an older revision, whose spec takes precedence over the current one.</summary>
     private static int OfOutdatedTask(StateSnapshot state, Service service, ServiceTask task)
     {
-        var earlier = ServedSpecs.NewestSpecOf(state, service.Id, task.Revision);
+        var earlier = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision);
         int[] candidates =
         [
             Declared(earlier), DetectedPort(state, task), Declared(service.Spec),
@@ -111,7 +111,7 @@ public static class TargetPorts
         var hasOnlyCurrentPorts = task.Revision == service.TemplateRevision && service.FormerRoutes is null;
         if (hasOnlyCurrentPorts || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
-        var earlier = ServedSpecs.NewestSpecOf(state, service.Id, task.Revision);
+        var earlier = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision);
         if (!GatewayOptions.Domains.IsSet(earlier) || ReferenceEquals(earlier, service.Spec))
             return [];
         var (routes, earlierRoutes) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(earlier));
@@ -129,7 +129,7 @@ public static class TargetPorts
         return targets.ToImmutable();
 
         static bool UsesTls(ServiceSpec spec, HttpRoute route) =>
-            RouteOptions.BackendTls.Read(ScopedOptions.LabelsAt(spec, route.Host, route.Path));
+            RouteOptions.BackendTls.Read(RouteOverrides.LabelsAt(spec, route.Host, route.Path));
     }
 
     /// <summary>Finds the route of the earlier spec whose port the old tasks use for this route. The earlier route with

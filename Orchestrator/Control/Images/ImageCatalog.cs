@@ -39,9 +39,9 @@ public static class ImageCatalog
     /// <summary>The copies of one version, whatever tag they were pushed with.</summary>
     public static IEnumerable<ImageCopy> Of(this IEnumerable<ImageCopy> copies, string image)
     {
-        var name = PushedReference.InEngine(image);
+        var name = PushedReference.EngineNameOf(image);
         return copies.Where(copy => image.EndsWith(copy.Name.Digest, StringComparison.Ordinal)
-            && PushedReference.InEngine(copy.Image.Reference) == name);
+            && PushedReference.EngineNameOf(copy.Image.Reference) == name);
     }
 
     /// <summary>The version with the name's digest, or else the latest push of its tag.</summary>
@@ -132,7 +132,7 @@ public static class ImageCatalog
             if (!PushedReference.TryParse(image, out var name) || copies[name.Digest].Of(image).Any())
                 continue;
             var target = state.Nodes.Values.FirstOrDefault(
-                node => node.IsSchedulable && SkipReason(node) is null && PlacementFit.Allows(node, service.Spec));
+                node => node.IsSchedulable && SkipReason(node) is null && NodeEligibility.Allows(node, service.Spec));
             if (target is not null)
                 yield return (target.Id, image);
         }
@@ -152,7 +152,7 @@ public static class ImageCatalog
                 && SkipReason(node) is null && !CopiesOn(node).Of(need.Image).Any());
 
     /// <summary>Chooses a second node for each pushed image that a service uses and only one node has.</summary>
-    public static IEnumerable<(NodeId Node, string Image)> NeededSpareCopies(StateSnapshot state)
+    public static IEnumerable<(NodeId Node, string Image)> NeededReplications(StateSnapshot state)
     {
         var needs = CurrentUses(state).Select(use => (use.Service.Spec, use.Image)).ToList();
         if (needs.Count == 0 || state.Nodes.Count < 2)
@@ -166,7 +166,7 @@ public static class ImageCatalog
                 || !only.Node.IsReady)
                 continue;
             var target = state.Nodes.Values.FirstOrDefault(node => node.Id != only.Node.Id && node.IsSchedulable
-                && SkipReason(node, only.Platform) is null && PlacementFit.Allows(node, spec)
+                && SkipReason(node, only.Platform) is null && NodeEligibility.Allows(node, spec)
                 && !node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure));
             if (target is not null)
                 yield return (target.Id, image);
@@ -187,7 +187,7 @@ public static class ImageCatalog
     {
         { IsDown: true } => "the node is down",
         { Description.Runtime.Length: 0 } => "the node has not connected yet",
-        { Description.RunsImages: false } => "the node runs tasks as processes",
+        { Description.RunsContainers: false } => "the node runs tasks as processes",
         _ when !node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel) => OlderNode,
         { Description.RuntimeError.Length: > 0 } => "the node's engine is unavailable",
         _ => null,

@@ -44,8 +44,8 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 
     /// <summary>The service, or one whose network or volumes it shares, has privileges on the host.</summary>
     private static bool HasHostAccess(StateSnapshot state, Service service) =>
-        ServiceReach.TransitiveClosure(service, item => ServiceReach.SharedServicesOf(state, item))
-            .SelectMany(item => ServiceReach.SpecsInUse(state, item))
+        TransitiveAccess.TransitiveClosure(service, item => TransitiveAccess.SharedServicesOf(state, item))
+            .SelectMany(item => TransitiveAccess.SpecsInUse(state, item))
             .Any(spec => HasHostAccess(state, spec));
 
     /// <summary>Ignores ports, log drivers and remote volumes, which give the container no host access.</summary>

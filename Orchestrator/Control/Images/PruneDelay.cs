@@ -16,9 +16,9 @@ public static class PruneDelay
     public static TimeSpan Of(StateSnapshot state)
     {
         var kept = ImageCatalog.NeededImages(state).Concat(ImageCatalog.AwaitingDeployment(state))
-            .Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+            .Select(PushedReference.EngineNameOf).ToHashSet(StringComparer.Ordinal);
         var mayBeDeployed = ImageCatalog.Copies(state).Any(
-            copy => copy.Image.TaggedAt > 0 && !kept.Contains(PushedReference.InEngine(copy.Image.Reference)));
+            copy => copy.Image.TaggedAt > 0 && !kept.Contains(PushedReference.EngineNameOf(copy.Image.Reference)));
         return mayBeDeployed ? DeploymentTime : TimeSpan.Zero;
     }
 }

@@ -31,7 +31,7 @@ public static class PullCredentials
 
     /// <summary>Version 0.3 cannot read pull secrets. While such a manager may become the leader, this copies the
     /// secret's credentials into the service.</summary>
-    public static Service WithLegacyLoginCopy(StateSnapshot state, Service service)
+    public static Service WithLegacyAuthCopy(StateSnapshot state, Service service)
     {
         if (IsCopy(service.RegistryAuth))
             service = service with { RegistryAuth = "" };

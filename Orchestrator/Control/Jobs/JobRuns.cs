@@ -44,8 +44,8 @@ public static class JobRuns
         job = job with
         {
             ScheduledUpTo = isScheduled ? scheduledUpTo : null,
-            Runs = [.. job.Runs.Select(run => run.IsOpen && HaveSameWork(old.Spec, spec)
-                ? run with { Template = template } : run)],
+            Runs = [.. job.Runs.Select(run => run.IsActive && HaveSameWork(old.Spec, spec)
+                ? run with { Revision = template } : run)],
         };
         if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
             return job;
@@ -64,7 +64,7 @@ public static class JobRuns
     public static JobRun? BlockingRun(Service old, ServiceSpec spec) =>
         IsForced(old, spec) && ServiceOptions.Schedule.Of(spec).Length > 0
         && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Forbid
-            ? old.Job?.Runs.FirstOrDefault(run => run.IsOpen)
+            ? old.Job?.Runs.FirstOrDefault(run => run.IsActive)
             : null;
 
     private static bool IsForced(Service old, ServiceSpec spec) =>
@@ -78,7 +78,7 @@ public static class JobRuns
         var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
         var next = job with
         {
-            Runs = [.. job.Runs.Select(run => run.IsOpen ? EndIfFinished(plan, service, run) : run)],
+            Runs = [.. job.Runs.Select(run => run.IsActive ? EndIfFinished(plan, service, run) : run)],
         };
         if (JobSchedule.TryParse(spec, out var schedule, out _))
             next = StartIfDue(plan, service, schedule, next);
@@ -92,7 +92,7 @@ public static class JobRuns
     }
 
     private static bool HasOutlivedTtl(TaskPlan plan, ServiceSpec spec, JobStatus job) =>
-        ServiceOptions.TimeToLive.Of(spec) is { } ttl && !job.Runs.Any(run => run.IsOpen)
+        ServiceOptions.TimeToLive.Of(spec) is { } ttl && !job.Runs.Any(run => run.IsActive)
         && job.Newest is { EndedAt: { } end } && plan.IsDue(end + ttl);
 
     /// <summary>Keeps a job while a deployment needs its outcome, or while its failure blocks an update.</summary>
@@ -100,25 +100,25 @@ public static class JobRuns
     {
         if (DeploymentLifecycle.IsAwaited(plan.State, job))
         {
-            plan.WakeAt(plan.Now + OneShots.PollInterval);
+            plan.RequeueAt(plan.Now + OneShots.PollInterval);
             return true;
         }
         var awaitedJobs = plan.State.Services.Values.SelectMany(other => UpdateGate.AwaitedJobs(plan.State, other));
         if (job.Job?.Newest?.Outcome == JobOutcome.Complete || !awaitedJobs.Any(awaited => awaited.Id == job.Id))
             return false;
-        plan.WakeAt(plan.Now + ExpiryRetry);
+        plan.RequeueAt(plan.Now + ExpiryRetry);
         return true;
     }
 
     private static JobStatus WithNewRun(JobStatus job, ulong template, DateTimeOffset now, DateTimeOffset? dueAt)
     {
-        var run = new JobRun { Number = job.LastRun + 1, Template = template, StartedAt = now, DueAt = dueAt };
+        var run = new JobRun { Number = job.LastRun + 1, Revision = template, StartedAt = now, DueAt = dueAt };
         return job with { Runs = job.Runs.Add(run), LastRun = run.Number };
     }
 
     private static JobStatus WithRunsStopped(JobStatus job, DateTimeOffset now) => job with
     {
-        Runs = [.. job.Runs.Select(run => !run.IsOpen ? run : run with
+        Runs = [.. job.Runs.Select(run => !run.IsActive ? run : run with
         {
             EndedAt = now, Outcome = JobOutcome.Stopped, Message = $"replaced by run {job.LastRun + 1}",
         })],
@@ -127,7 +127,7 @@ public static class JobRuns
     private static JobStatus StartIfDue(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
     {
         if (schedule.NextAfter(plan.Now) is { } next)
-            plan.WakeAt(next);
+            plan.RequeueAt(next);
         if (job.ScheduledUpTo is not { } from || JobSchedule.WasClockCorrected(from, plan.Now))
             return job with { ScheduledUpTo = plan.Now };
         if (schedule.LastBetween(from, plan.Now) is not { } due)
@@ -135,8 +135,8 @@ public static class JobRuns
         job = job with { ScheduledUpTo = due }; // even if this run is skipped below
         var overlap = ServiceOptions.ScheduleOverlap.Of(service.Spec);
         var isBlocked = overlap == JobOverlap.Forbid
-            ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
-            : job.Runs.Count(run => run.IsOpen) >= MaxRuns;
+            ? job.Runs.Any(run => run.IsActive && !StalledRuns.IsIdle(plan, run))
+            : job.Runs.Count(run => run.IsActive) >= MaxRuns;
         var isMissed = plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec);
         if (isBlocked || isMissed || ServiceOptions.ScheduleSuspended.Of(service.Spec))
             return job;
@@ -149,7 +149,7 @@ public static class JobRuns
     {
         var tasks = plan.Active.Where(task => task.Run == run.Number).ToArray();
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
-        var failures = failed.Count(TaskEnds.CountsAsFailure)
+        var failures = failed.Count(TaskExits.CountsAsFailure)
             + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(JobOutcome.Failed,
@@ -184,8 +184,8 @@ public static class JobRuns
     private static ImmutableArray<JobRun> Retained(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
-        var endedLeft = runs.Count(run => !run.IsOpen); // counts down to 1 for the newest ended run
-        return [.. runs.Where(run => run.IsOpen || StaysWithJob(run) || (endedLeft-- <= history && !HasExpired(run)))];
+        var endedLeft = runs.Count(run => !run.IsActive); // counts down to 1 for the newest ended run
+        return [.. runs.Where(run => run.IsActive || StaysWithJob(run) || (endedLeft-- <= history && !HasExpired(run)))];
 
         // Without a schedule, the last run is removed only together with its job.
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];

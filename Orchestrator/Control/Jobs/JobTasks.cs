@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>Reconciles a job's tasks. A run is like a Kubernetes Job: each of its slots must complete once.</summary>
-/// <remarks><see cref="JobRun.Template"/> is the number of the revision that a run's tasks use.</remarks>
+/// <remarks><see cref="JobRun.Revision"/> is the number of the revision that a run's tasks use.</remarks>
 internal static class JobTasks
 {
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -18,14 +18,14 @@ internal static class JobTasks
         Scaling.StopDuplicates(plan, progress);
         foreach (var run in job.Runs.Where(run => IsActive(service, run)))
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
-                GlobalTasks.Apply(plan, service.Id, run.Number, run.Template);
+                GlobalTasks.Apply(plan, service.Id, run.Number, run.Revision);
             else
                 FillFreeSlots(plan, service.Spec.Mode, run);
         Replacement.Apply(plan, progress);
     }
 
     /// <summary>An unscheduled global job's last run stays active, so nodes that join later get a task.</summary>
-    private static bool IsActive(Service service, JobRun run) => run.IsOpen
+    private static bool IsActive(Service service, JobRun run) => run.IsActive
         || (service.Spec.Mode.Kind == ModeKind.GlobalJob && run.Outcome == JobOutcome.Complete
             && run.Number == service.Job!.LastRun && ServiceOptions.Schedule.Of(service.Spec).Length == 0);
 
@@ -42,10 +42,10 @@ internal static class JobTasks
             plan.TryEvict(
                 task, StopCause.RunEnded,
                 $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
-        else if (task.NodeId is null && task.Revision != run.Template && !task.Status.State.IsTerminal())
+        else if (task.NodeId is null && task.Revision != run.Revision && !task.Status.State.IsTerminal())
         {
             plan.TryStop(task, StopCause.RunEnded); // pending with an outdated template
-            plan.Create(task.SlotKey, run.Template, task.Restart);
+            plan.Create(task.SlotKey, run.Revision, task.Restart);
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob
             && (ulong)task.Slot > service.Spec.Mode.TotalCompletions)
@@ -61,6 +61,6 @@ internal static class JobTasks
             - tasks.Count(task => !task.Status.State.IsTerminal());
         var free = Enumerable.Range(1, (int)Math.Min(mode.TotalCompletions, int.MaxValue))
             .Where(slot => !slots.Contains(slot)).Take(capacity);
-        Replacement.FillSlots(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Template);
+        Replacement.FillSlots(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Revision);
     }
 }

@@ -61,7 +61,7 @@ public sealed class AddressSpace
 
     private UInt128 SkipExcluded(UInt128 address)
     {
-        for (var tries = _excluded.Count; tries > 0 && _excluded.Contains(address); tries--)
+        for (var attempts = _excluded.Count; attempts > 0 && _excluded.Contains(address); attempts--)
             address = Next(address);
         return address;
     }

@@ -38,6 +38,6 @@ public static class FreeAddress
         }
 
         bool IsFree(string text) => text != taken?.Address && text != taken?.Address6
-            && !state.Claims.ContainsKey(Claim.Address(network.Id, text));
+            && !state.IndexEntries.ContainsKey(IndexKey.Address(network.Id, text));
     }
 }

@@ -19,7 +19,7 @@ public sealed class NetworkController : IController
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
         var after = change.Snapshot;
-        return ReferenceEquals(after.Claims, before.Claims) && ReferenceEquals(after.Networks, before.Networks)
+        return ReferenceEquals(after.IndexEntries, before.IndexEntries) && ReferenceEquals(after.Networks, before.Networks)
             && ReferenceEquals(after.Nodes, before.Nodes) && after.Format == before.Format ? [] : [Name];
     }
 

@@ -41,8 +41,8 @@ public static class NetworkGrowth
     /// <summary>Counts the IPv4 addresses in use. Each has a key with dots in the store's unique index.</summary>
     public static int UsedOn(StateSnapshot state, SwarmNetwork network)
     {
-        var prefix = Claim.OnNetwork(network.Id);
-        return state.Claims.StartingWith(prefix).Count(claim => claim.Key.AsSpan(prefix.Length).Contains('.'));
+        var prefix = IndexKey.OnNetwork(network.Id);
+        return state.IndexEntries.StartingWith(prefix).Count(entry => entry.Key.AsSpan(prefix.Length).Contains('.'));
     }
 
     /// <summary>Version 0.2 would send the traffic for an extra subnet out of the cluster.</summary>

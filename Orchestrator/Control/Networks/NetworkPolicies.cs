@@ -24,7 +24,7 @@ public static class NetworkPolicies
         var allowed = listed.Prepend(new AllowedCaller { Service = service.Id }).ToList();
         var oneOffs = // the temporary services of "exec --new" get the access of their source service
             from caller in allowed
-            from oneOff in FeatureIndex.OneOffsOf(state.Unscoped, caller.Service)
+            from oneOff in FeatureIndex.OneOffsOf(state.AllNamespaces, caller.Service)
             select caller with { Service = oneOff.Id };
         return policy with
         {
@@ -46,9 +46,9 @@ public static class NetworkPolicies
         var ns = name.Namespace is null ? callee.Namespace : Namespaces.ToStored(name.Namespace);
         // Without a namespace, a service of the callee's own stack takes precedence.
         if (name.Namespace is null && callee.Labels.TryGetValue(StackLabels.Namespace, out var stack)
-            && RevisionsNamed(state.Unscoped, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack)
+            && RevisionsNamed(state.AllNamespaces, ns, $"{stack}_{name.Service}") is { IsEmpty: false } inStack)
             return inStack;
-        return RevisionsNamed(state.Unscoped, ns, name.Service);
+        return RevisionsNamed(state.AllNamespaces, ns, name.Service);
     }
 
     /// <summary>The services whose allow-list must be resolved again, because a possible caller has changed.</summary>

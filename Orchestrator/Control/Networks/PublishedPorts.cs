@@ -46,7 +46,7 @@ public static class PublishedPorts
 
     public static PortConflict? FindConflict(StateSnapshot state, Service desired)
     {
-        state = state.Unscoped;
+        state = state.AllNamespaces;
         var hostPorts = HostPortsOf(state, desired.Id);
         return desired.Spec.Endpoint?.Ports.Select(port => ConflictOf(state, desired, port, hostPorts))
             .FirstOrDefault(conflict => conflict is not null);
@@ -71,9 +71,9 @@ public static class PublishedPorts
         // Start at a hash, so that concurrently created services rarely collide.
         var start = StableHash.Of(service.Value) % Count;
         var gateway = GatewayPorts.PlacementOf(state);
-        for (var tries = 0u; tries < Count; tries++)
+        for (var attempts = 0u; attempts < Count; attempts++)
         {
-            var chosen = port with { Published = FirstDynamic + (uint)((start + tries) % Count) };
+            var chosen = port with { Published = FirstDynamic + (uint)((start + attempts) % Count) };
             if (OwnerOf(state, chosen) is null && ClusterUse(state, chosen) is null
                 && !gateway.Uses(chosen.Protocol, chosen.Published) && taken.Add(PortKey.Of(chosen)))
                 return chosen.Published;
@@ -106,7 +106,7 @@ public static class PublishedPorts
                 owner.Spec.Name);
 
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>
-        state.Claims.TryGetValue(Claim.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
+        state.IndexEntries.TryGetValue(IndexKey.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
 
     /// <summary>Publishing a port that the cluster itself uses would disconnect the nodes.</summary>
     private static string? ClusterUse(StateSnapshot state, PortConfig port) => port.Protocol switch
@@ -132,7 +132,7 @@ public static class PublishedPorts
             if (!hasDynamicHostPorts)
                 continue;
             foreach (var task in state.TasksOf(service.Id).Values.Where(TaskTable.OccupiesNode))
-                foreach (var port in task.Grant?.Ports ?? [])
+                foreach (var port in task.Allocation?.Ports ?? [])
                     all.TryAdd(PortKey.Of(port), service);
         }
         return all;

@@ -23,7 +23,7 @@ public static class ServiceAllocator
         if (problem is not null)
             return false;
         if (!KeepsMovedPorts(view, desired)
-            && !PublishedPorts.TryChoose(state.Unscoped, desired, out ports, out problem))
+            && !PublishedPorts.TryChoose(state.AllNamespaces, desired, out ports, out problem))
             return false;
         if (!TryFindAddresses(state, desired, out var addresses, out problem)
             || !TryFindPrimaryAddresses(state, desired, addresses, out var primary, out problem))
@@ -43,7 +43,7 @@ public static class ServiceAllocator
         growth = [];
         if (TryAllocate(state, desired, out service, out problem))
             return true;
-        growth = NetworkGrowth.Of(state.Unscoped, state.NetworksOf(desired.Spec));
+        growth = NetworkGrowth.Of(state.AllNamespaces, state.NetworksOf(desired.Spec));
         return !growth.IsEmpty && StateStore.After(state, new Transaction { Changes = growth }, out _) is { } grown
             && TryAllocate(grown, desired, out service, out problem);
     }
@@ -62,7 +62,7 @@ public static class ServiceAllocator
         bool IsNamedAfterService(PortConfig port) => state.Named(StoredKinds.ServiceNames, port.Name) is not null;
 
         bool HasOtherOwner(PortConfig port) => port.Mode == PublishMode.Ingress
-            && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != desired.Key;
+            && state.IndexEntries.TryGetValue(IndexKey.Port(port), out var owner) && owner != desired.Key;
     }
 
     private static string? NetworkProblem(StateSnapshot state, ServiceSpec spec)

@@ -29,7 +29,7 @@ public static class Subnets
         [NotNullWhen(false)] out string? problem)
     {
         Invariant.Require(state.Cluster is not null, "networks belong to a cluster");
-        return TryAllocate(state.Unscoped, state.Cluster, state.Nodes.Values, desired, out network, out problem);
+        return TryAllocate(state.AllNamespaces, state.Cluster, state.Nodes.Values, desired, out network, out problem);
     }
 
     /// <summary>The network's IPv4 subnets, oldest first; none if an engine assigns its addresses.</summary>
@@ -222,10 +222,10 @@ public static class Subnets
                 .Select(network => AddressBlock.Parse(network.Subnet6)),
         ];
         var prefix = ((UInt128)0xfd << 120) | ((UInt128)(StableHash.Of(cluster.Id.Value) >> 24) << 80);
-        for (var tries = 0; tries <= ushort.MaxValue; tries++)
+        for (var attempts = 0; attempts <= ushort.MaxValue; attempts++)
         {
             var subnet = AddressBlock.Of(
-                prefix | ((UInt128)(ushort)(number + tries) << 64), Ipv6Prefix, isIpv6: true);
+                prefix | ((UInt128)(ushort)(number + attempts) << 64), Ipv6Prefix, isIpv6: true);
             if (!taken.Any(subnet.Overlaps))
                 return new SubnetChoice(subnet, subnet.First + 1);
         }

@@ -70,8 +70,8 @@ public sealed class TaskAddresses
     private NetworkAddress? NewestOn(NetworkId network)
     {
         // Claims are the store's secondary index. These name the tasks and services on the network.
-        var services = _state.Claims.StartingWith(Claim.OnNetwork(network))
-            .Select(claim => _state.Tasks.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value))
+        var services = _state.IndexEntries.StartingWith(IndexKey.OnNetwork(network))
+            .Select(entry => _state.Tasks.GetValueOrDefault(entry.Value)?.ServiceId ?? new ServiceId(entry.Value))
             .Distinct();
         var newest = services.SelectMany(service => _state.TasksOf(service).Values)
             .Where(task => OnNetwork(task) is not null)
@@ -100,7 +100,7 @@ public sealed class TaskAddresses
         public bool HasFree(StateSnapshot state)
         {
             while (!_isFree && _remaining > 0)
-                if (state.Claims.ContainsKey(Claim.Address(network, addresses.TextOf(_next))))
+                if (state.IndexEntries.ContainsKey(IndexKey.Address(network, addresses.TextOf(_next))))
                     Advance();
                 else
                     _isFree = true;

@@ -25,16 +25,16 @@ public sealed class MemoryEvictionController : IController
             : [];
         if (pressured.Length == 0)
             return new([], null);
-        var wakeAt = context.Now + Interval;
+        var requeueAt = context.Now + Interval;
         if (pressured.Any(node => MemoryVictims.IsEvictionPending(context, node)))
-            return new([], wakeAt);
+            return new([], requeueAt);
         var eviction = pressured.Where(node => node.IsReady)
             .OrderByDescending(node => context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report.MemoryShortage)
             .Select(node => MemoryVictims.Choose(context, node) is { } evicted
-                ? Transaction.Of(Change.Require(state.Cluster!), Change.Require(node), Change.Update(evicted))
+                ? Transaction.Of(Change.Precondition(state.Cluster!), Change.Precondition(node), Change.Update(evicted))
                 : null)
             .FirstOrDefault(transaction => transaction is not null);
-        return new(eviction is null ? [] : [eviction], wakeAt);
+        return new(eviction is null ? [] : [eviction], requeueAt);
     }
 
     private static bool IsEnabled(StateSnapshot state) =>

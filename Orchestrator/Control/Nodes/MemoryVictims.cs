@@ -23,7 +23,7 @@ internal static class MemoryVictims
         context.State.TasksOn(node.Id).Values.Where(MemoryPressure.HasEvicted).Any(task =>
             (context.Now - task.Eviction!.At).Duration() < MinInterval
             || (task.Status.State.HoldsResources()
-                ? Occupant.Of(context.State, task).StopsSoon(context.State, context.Now)
+                ? PlacedTask.Of(context.State, task).StopsSoon(context.State, context.Now)
                 : context.Usage.Of(task) is not null));
 
     /// <returns>the task with its eviction, or null if no eviction is needed or would help</returns>
@@ -32,14 +32,14 @@ internal static class MemoryVictims
         if (context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report is not { MemoryShortage: > 0 } report
             || IsReleasingMemory(context, node, report))
             return null;
-        var gate = new AvailabilityGate(context.State, context.Now); // enforces disruption budgets
-        var victims = EligibleVictims(context, node, gate);
+        var budgets = new DisruptionCheck(context.State, context.Now); // enforces disruption budgets
+        var victims = EligibleVictims(context, node, budgets);
         // If evicting all candidates would not free enough memory, something else causes the shortage.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;
         var worst = victims.OrderBy(victim => victim.Priority).ThenByDescending(victim => victim.Excess).First();
         var reserved = worst.Reserved > 0 ? $"a reservation of {Amounts.OfBytes(worst.Reserved)}" : "no reservation";
-        return StopPermit.Request(gate, [worst.Task], StopCause.MemoryPressure, out _)?.Evict(
+        return StopPermit.Request(budgets, [worst.Task], StopCause.MemoryPressure, out _)?.Evict(
             worst.Task,
             $"{LegacyMessages.MemoryEvictionPrefix} on node {node.Description.Hostname}: the task used "
             + $"{Amounts.OfBytes(worst.Used)} with {reserved}");
@@ -50,10 +50,10 @@ internal static class MemoryVictims
     {
         var (state, tasks) = (context.State, context.State.TasksOn(node.Id));
         return report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
-            || task.Status.State.IsTerminal() || Occupant.Of(state, task).StopsSoon(state, context.Now));
+            || task.Status.State.IsTerminal() || PlacedTask.Of(state, task).StopsSoon(state, context.Now));
     }
 
-    private static Victim[] EligibleVictims(ReconcileContext context, Node node, AvailabilityGate gate)
+    private static Victim[] EligibleVictims(ReconcileContext context, Node node, DisruptionCheck budgets)
     {
         var tasks = context.State.TasksOn(node.Id).Values;
         var protectedPriority = tasks.Where(task => IsInCooldown(context, task))
@@ -61,7 +61,7 @@ internal static class MemoryVictims
         return tasks.Select(task => AsVictim(context, task)).OfType<Victim>()
             .Where(victim => victim.Excess >= MinExcess
                 && (protectedPriority is null || victim.Priority < protectedPriority))
-            .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
+            .Where(victim => budgets.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
     }
 
     /// <summary>Tasks that share the task's network or volumes are evicted with it, so their memory counts.</summary>
@@ -72,10 +72,10 @@ internal static class MemoryVictims
         if (task is not { Desired: <= TaskState.Complete, Eviction: null, Status.State: TaskState.Running }
             || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
             return null;
-        ServiceTask[] group = [task, .. SharedTasks.AllDependentsOf(task, state).Where(SharedTasks.IsStaying)];
+        ServiceTask[] group = [task, .. SharedTasks.AllDependentsOf(task, state).Where(SharedTasks.IsActive)];
         if (group.Any(member => member.PinnedNode is not null || LocalData.Has(state, member)))
             return null;
-        return new Victim(task, Occupant.Of(state, task).Level,
+        return new Victim(task, PlacedTask.Of(state, task).PriorityLevel,
             Used: group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),
             Reserved: group.Sum(member => state.SpecOf(member).Template.TotalReservations()?.MemoryBytes ?? 0));
     }

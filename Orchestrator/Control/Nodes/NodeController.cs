@@ -38,8 +38,8 @@ public sealed class NodeController : IController
     /// <summary>The task's node if it is drained, but the task started too late to be marked for eviction.</summary>
     private static string? DrainedNodeOf(StateSnapshot state, string key) =>
         state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
-            && task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
-            && NodeFitness.IsDrained(state, task)
+            && task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
+            && NodeEviction.IsDrained(state, task)
             ? task.NodeId!.Value.Value
             : null;
 
@@ -47,8 +47,8 @@ public sealed class NodeController : IController
     {
         if (context.State.Node(new NodeId(key)) is not { } node)
             return new ControllerDecision([], null);
-        var budgets = new AvailabilityGate(context.State, context.Now); // like PodDisruptionBudgets
-        var toEvict = UnfitTasks.Find(context.State, node);
+        var budgets = new DisruptionCheck(context.State, context.Now); // like PodDisruptionBudgets
+        var toEvict = TasksToEvict.Find(context.State, node);
         var evictions = new List<Change>();
         foreach (var (task, cause, reason) in toEvict)
             if (StopPermit.Request(budgets, [task], cause, out _) is { } permit)
@@ -56,7 +56,7 @@ public sealed class NodeController : IController
         var changes = evictions.Concat(DrainChanges(context, node)).DistinctBy(change => change.Key).ToList();
         // The transactions apply only if the node is unchanged, so that a node that has recovered keeps its tasks.
         Change[] conditions =
-            [Change.Require(node), .. budgets.Preconditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
+            [Change.Precondition(node), .. budgets.Preconditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
         var parts = changes.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. conditions, .. part] });
         return new ControllerDecision(
@@ -70,7 +70,7 @@ public sealed class NodeController : IController
             return [];
         var tasks = context.State.TasksOn(node.Id).Values.Where(task => task.Desired <= TaskState.Complete);
         var cancelledMoves = tasks
-            .Where(task => task.Eviction is { IsDrain: true } && !NodeFitness.IsDrained(context.State, task))
+            .Where(task => task.Eviction is { IsDrain: true } && !NodeEviction.IsDrained(context.State, task))
             .Select(task => Change.Update(StopPermit.CancelMove(task) with { Meta = task.Meta.Touched(context.Now) }));
         if (node.Spec.Availability != Availability.Drain)
             return cancelledMoves;
@@ -83,7 +83,7 @@ public sealed class NodeController : IController
     /// <summary>A global service's task cannot move. It is marked only to start the drain deadline, after which its
     /// disruption budget is overridden.</summary>
     private static bool NeedsDrainMark(StateSnapshot state, ServiceTask task) =>
-        task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
-        && (task.PinnedNode is null || NodeFitness.IsProtectedFromDrain(state, task))
-        && NodeFitness.IsDrained(state, task);
+        task.Status.State == TaskState.Running && NodeEviction.DrainEvictionOf(task) is null
+        && (task.PinnedNode is null || NodeEviction.IsProtectedFromDrain(state, task))
+        && NodeEviction.IsDrained(state, task);
 }

@@ -18,7 +18,7 @@ public sealed record QueueReport(
     /// <summary>All queues, ordered by name. Scans the nodes and the waiting tasks.</summary>
     public static ImmutableArray<QueueReport> Of(StateSnapshot state)
     {
-        var waiting = Scheduling.Explaining.WaitingTasks.Of(state).ToLookup(
+        var waiting = Scheduling.Explaining.PendingTasks.Of(state).ToLookup(
             tasks => Namespaces.FromStored(tasks.Revision.Spec.Namespace), StringComparer.Ordinal);
         var shares = new QueueShares(state, waiting.SelectMany(group => group).Select(tasks => tasks.Revision.Spec));
         return

@@ -19,7 +19,7 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public int Weight => settings.Weight ?? QueueSettings.DefaultWeight;
 
     /// <summary>The dominant share: the highest weighted share of any resource.</summary>
-    public double Level { get; private set; }
+    public double WeightedShare { get; private set; }
 
     /// <summary>The queue has allocated resources, or has a pending task that requests some.</summary>
     public bool IsActive { get; set; }
@@ -37,37 +37,37 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
     public void Load(string resource, double held, double stopping)
     {
         (_allocated[resource], _retained[resource]) = (held, held - stopping);
-        Level = Math.Max(Level, ShareOf(resource, held));
+        WeightedShare = Math.Max(WeightedShare, ShareOf(resource, held));
         IsActive = true;
     }
 
     /// <summary>Counts tasks that were placed, or for which capacity was set aside.</summary>
-    public void Admit(ImmutableArray<Demand> demand, int tasks)
+    public void Admit(ImmutableArray<ResourceAmount> requested, int tasks)
     {
-        Level = LevelWith(demand, tasks);
-        foreach (var (resource, amount) in demand)
+        WeightedShare = WeightedShareWith(requested, tasks);
+        foreach (var (resource, amount) in requested)
             _allocated[resource] = Allocated(resource) + (amount * tasks);
     }
 
-    public void Evict(ImmutableArray<Demand> demand)
+    public void Evict(ImmutableArray<ResourceAmount> requested)
     {
-        foreach (var (resource, amount) in demand)
+        foreach (var (resource, amount) in requested)
             _retained[resource] = _retained.GetValueOrDefault(resource) - amount;
     }
 
-    public double LevelWith(ImmutableArray<Demand> demand, int tasks)
+    public double WeightedShareWith(ImmutableArray<ResourceAmount> requested, int tasks)
     {
-        var level = Level;
-        foreach (var (resource, amount) in demand)
-            level = Math.Max(level, ShareOf(resource, Allocated(resource) + (amount * tasks)));
-        return level;
+        var share = WeightedShare;
+        foreach (var (resource, amount) in requested)
+            share = Math.Max(share, ShareOf(resource, Allocated(resource) + (amount * tasks)));
+        return share;
     }
 
     /// <summary>The rank of the queue's next task, assuming that <paramref name="earlier"/> tasks precede it.</summary>
-    public QueueRank RankFor(ImmutableArray<Demand> demand, int earlier)
+    public QueueRank RankFor(ImmutableArray<ResourceAmount> requested, int earlier)
     {
         var guaranteeUsed = 0.0;
-        foreach (var (resource, amount) in demand)
+        foreach (var (resource, amount) in requested)
         {
             var guaranteed = Guaranteed(resource);
             guaranteeUsed = guaranteed > 0
@@ -76,35 +76,35 @@ internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDic
         }
         return guaranteeUsed < 1
             ? new(IsBorrowing: false, guaranteeUsed)
-            : new(IsBorrowing: true, LevelWith(demand, earlier));
+            : new(IsBorrowing: true, WeightedShareWith(requested, earlier));
     }
 
     /// <summary>One more such task stays within the guarantee.</summary>
-    public bool FitsGuarantee(ImmutableArray<Demand> demand) =>
-        demand.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
+    public bool FitsGuarantee(ImmutableArray<ResourceAmount> requested) =>
+        requested.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
 
     /// <summary>Whether other queues may preempt its tasks: for some resource, it exceeds both its guarantee and the
     /// given weighted share.</summary>
-    public bool HasSurplus(double level) => !settings.IsProtected
-        && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && ShareOf(pair.Key, pair.Value) > level);
+    public bool HasSurplus(double share) => !settings.IsProtected
+        && _retained.Any(pair => pair.Value > Guaranteed(pair.Key) && ShareOf(pair.Key, pair.Value) > share);
 
     /// <summary>Whether the queue keeps its guarantee and the given weighted share after losing the amount.</summary>
-    public bool CanSpare(string resource, double amount, double level)
+    public bool CanSpare(string resource, double amount, double share)
     {
         var remaining = _retained.GetValueOrDefault(resource) - amount;
-        return remaining >= Guaranteed(resource) && ShareOf(resource, remaining) >= level;
+        return remaining >= Guaranteed(resource) && ShareOf(resource, remaining) >= share;
     }
 
-    public double RetainedLevel() => _retained.Select(pair => ShareOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
+    public double RetainedShare() => _retained.Select(pair => ShareOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
 
     private double ShareOf(string resource, double amount) =>
         capacity.TryGetValue(resource, out var total) && total > 0 ? amount / ((double)total * Weight) : 0;
 }
 
 /// <summary>The queue with the lowest rank admits a task next.</summary>
-/// <param name="Level">if borrowing, the dominant share; else the fraction of the guarantee that is used</param>
-internal readonly record struct QueueRank(bool IsBorrowing, double Level) : IComparable<QueueRank>
+/// <param name="WeightedShare">if borrowing, the dominant share; else the fraction of the guarantee that is used</param>
+internal readonly record struct QueueRank(bool IsBorrowing, double WeightedShare) : IComparable<QueueRank>
 {
     public int CompareTo(QueueRank other) =>
-        IsBorrowing != other.IsBorrowing ? IsBorrowing.CompareTo(other.IsBorrowing) : Level.CompareTo(other.Level);
+        IsBorrowing != other.IsBorrowing ? IsBorrowing.CompareTo(other.IsBorrowing) : WeightedShare.CompareTo(other.WeightedShare);
 }

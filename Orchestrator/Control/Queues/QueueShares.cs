@@ -25,7 +25,7 @@ public sealed class QueueShares
         LoadGuarantees();
         foreach (var spec in waiting)
             if (Of(spec.Namespace) is { IsActive: false } queue)
-                queue.IsActive = !Demand.Of(spec).IsEmpty;
+                queue.IsActive = !ResourceAmount.Of(spec).IsEmpty;
         ActiveWeight = All.Where(queue => queue.IsActive).Sum(queue => queue.Weight);
     }
 
@@ -37,9 +37,9 @@ public sealed class QueueShares
     /// <summary>The total weight of the active queues: those whose tasks hold or wait for resources.</summary>
     public int ActiveWeight { get; }
 
-    /// <summary>The <see cref="QueueShare.Level"/> of each active queue if all get their fair share. A level is a
+    /// <summary>The <see cref="QueueShare.WeightedShare"/> of each active queue if all get their fair share. A level is a
     /// queue's fraction of the cluster divided by its weight.</summary>
-    public double FairLevel => 1.0 / Math.Max(1, ActiveWeight);
+    public double FairWeightedShare => 1.0 / Math.Max(1, ActiveWeight);
 
     public static bool AreEnabled(StateSnapshot state) =>
         state.All(StoredKinds.Namespaces) is { IsEmpty: false } rows && rows.Values.Any(row => row.Queue is not null);
@@ -54,7 +54,7 @@ public sealed class QueueShares
             Add(ResourceNames.Memory, resources.MemoryBytes);
             if (!resources.Generic.IsEmpty)
                 foreach (var kind in resources.Generic.Select(item => item.Kind).Distinct(StringComparer.Ordinal))
-                    Add(ResourceNames.OfGeneric(kind), Grants.TotalOf(kind, resources));
+                    Add(ResourceNames.OfGeneric(kind), NodeAllocator.TotalOf(kind, resources));
         }
         return capacity;
 
@@ -77,14 +77,14 @@ public sealed class QueueShares
     private void LoadAllocations(StateSnapshot state)
     {
         var counted = new ReservationTable(state.Reservations);
-        foreach (var id in state.UsageByNode.Keys)
+        foreach (var id in state.AllocatedByNode.Keys)
             if (state.Nodes.GetValueOrDefault(id) is not { } node || !AddsCapacity(node))
                 foreach (var task in state.TasksOn(new NodeId(id)).Values.Where(TaskTable.OccupiesNode))
                     counted.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
         foreach (var (key, amount) in counted.ToImmutable())
         {
             var slash = key.IndexOf('/', StringComparison.Ordinal); // namespace/resource
-            Of(key[..slash]).Load(key[(slash + 1)..], amount.Held, amount.Leaving);
+            Of(key[..slash]).Load(key[(slash + 1)..], amount.Total, amount.Stopping);
         }
     }
 
@@ -118,10 +118,10 @@ public sealed class QueueShares
         .DefaultIfEmpty().Min();
 
     /// <returns>the part of <paramref name="available"/> that was given</returns>
-    private static long Distribute(string resource, List<(QueueShare Queue, long Amount)> wanted, long available)
+    private static long Distribute(string resource, List<(QueueShare Queue, long Amount)> requested, long available)
     {
-        var sum = wanted.Aggregate(Int128.Zero, (all, item) => all + item.Amount);
-        foreach (var (queue, amount) in wanted)
+        var sum = requested.Aggregate(Int128.Zero, (all, item) => all + item.Amount);
+        foreach (var (queue, amount) in requested)
             queue.Guarantee(resource, sum <= available ? amount : (long)((Int128)amount * available / sum));
         return (long)Int128.Min(sum, available);
     }

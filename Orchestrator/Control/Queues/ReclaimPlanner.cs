@@ -20,112 +20,112 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
 
     /// <summary>The weighted share that donors must keep: the fair one, or the claimant's new one if higher.</summary>
     /// <returns>0 for a task within its guarantee; null if it may not preempt, or no queue has a surplus</returns>
-    public double? MinDonorLevelFor(Claimant claimant)
+    public double? MinDonorShareFor(PendingGroup pending)
     {
-        var (queue, demand) = (claimant.Queue, claimant.Demand);
-        if (demand.IsEmpty || queue.Settings.Reclaim == ReclaimPolicy.Never)
+        var (queue, requested) = (pending.Queue, pending.Requested);
+        if (requested.IsEmpty || queue.Settings.Reclaim == ReclaimPolicy.Never)
             return null;
-        var isGuaranteed = queue.FitsGuarantee(demand);
+        var isGuaranteed = queue.FitsGuarantee(requested);
         if (!isGuaranteed && queue.Settings.Reclaim != ReclaimPolicy.FairShare)
             return null;
-        var minLevel = isGuaranteed ? 0 : Math.Max(shares.FairLevel, queue.LevelWith(demand, 1));
-        return shares.All.Any(other => other != queue && other.HasSurplus(minLevel)) ? minLevel : null;
+        var minShare = isGuaranteed ? 0 : Math.Max(shares.FairWeightedShare, queue.WeightedShareWith(requested, 1));
+        return shares.All.Any(other => other != queue && other.HasSurplus(minShare)) ? minShare : null;
     }
 
     /// <summary>Prefers a plan without victims, then the donors with the largest shares, then fewer victims.</summary>
-    public EvictionPlan? Plan(Claimant claimant, List<Candidate> nodes, double minLevel)
+    public EvictionPlan? Plan(PendingGroup pending, List<Candidate> nodes, double minShare)
     {
         foreach (var node in nodes)
-            if (preemptions.PlanWithoutVictims(claimant.Group, node) is { } free)
+            if (preemptions.PlanWithoutVictims(pending.Group, node) is { } free)
                 return free;
-        var donorLevels = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(minLevel))
-            .ToDictionary(queue => queue, queue => queue.RetainedLevel());
-        var plans = nodes.Select(node => PlanOn(node, claimant, donorLevels, minLevel)).OfType<EvictionPlan>();
-        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => donorLevels[QueueOf(victim)]))
+        var donorShares = shares.All.Where(other => other != pending.Queue && other.HasSurplus(minShare))
+            .ToDictionary(queue => queue, queue => queue.RetainedShare());
+        var plans = nodes.Select(node => PlanOn(node, pending, donorShares, minShare)).OfType<EvictionPlan>();
+        return plans.Take(MaxPlans).OrderByDescending(plan => plan.Victims.Min(victim => donorShares[QueueOf(victim)]))
             .ThenBy(plan => plan).FirstOrDefault();
     }
 
     /// <summary>Adds victims, largest donor share first, until the task fits. Then drops redundant victims.</summary>
     private EvictionPlan? PlanOn(
-        Candidate node, Claimant claimant, Dictionary<QueueShare, double> donorLevels, double minLevel)
+        Candidate node, PendingGroup pending, Dictionary<QueueShare, double> donorShares, double minShare)
     {
-        var occupants = preemptions.Occupants.Of(node.Node);
-        var initial = preemptions.UsageBeforeVictims(claimant.Preemptor, node);
-        var (chosen, usageLeft) = (new List<Occupant[]>(), initial);
-        var candidates = occupants.Where(occupant => donorLevels.ContainsKey(QueueOf(occupant)));
-        foreach (var occupant in candidates.OrderByDescending(candidate => donorLevels[QueueOf(candidate)]))
+        var placedTasks = preemptions.PlacedTasks.Of(node.Node);
+        var initial = preemptions.AllocatedBeforeVictims(pending.Preemptor, node);
+        var (chosen, remaining) = (new List<PlacedTask[]>(), initial);
+        var candidates = placedTasks.Where(placed => donorShares.ContainsKey(QueueOf(placed)));
+        foreach (var placed in candidates.OrderByDescending(candidate => donorShares[QueueOf(candidate)]))
         {
-            if (Fits(usageLeft))
+            if (Fits(remaining))
                 break;
-            if (VictimSetOf(occupant, occupants) is not { } victims
-                || !FreesLackingResource(victims, claimant, usageLeft, node)
-                || !CanSpare([.. chosen, victims], minLevel))
+            if (VictimSetOf(placed, placedTasks) is not { } victims
+                || !FreesLackingResource(victims, pending, remaining, node)
+                || !CanSpare([.. chosen, victims], minShare))
                 continue;
             chosen.Add(victims);
-            usageLeft = UsageWithout(chosen);
+            remaining = AllocatedWithout(chosen);
         }
-        if (chosen.Count == 0 || !Fits(usageLeft))
+        if (chosen.Count == 0 || !Fits(remaining))
             return null;
         for (var i = chosen.Count - 1; i >= 0 && chosen.Count > 1; i--)
-            if (Fits(UsageWithout(chosen.Where(victims => victims != chosen[i]))))
+            if (Fits(AllocatedWithout(chosen.Where(victims => victims != chosen[i]))))
                 chosen.RemoveAt(i);
-        return new EvictionPlan(node, [.. TasksOf(chosen)], UsageWithout(chosen));
+        return new EvictionPlan(node, [.. TasksOf(chosen)], AllocatedWithout(chosen));
 
-        bool Fits(NodeUsage usage) => Preemptions.FitsWith(usage, claimant.Group, node);
+        bool Fits(NodeAllocation allocated) => Preemptions.FitsWith(allocated, pending.Group, node);
 
-        NodeUsage UsageWithout(IEnumerable<Occupant[]> victimSets) =>
-            TasksOf(victimSets).Aggregate(initial, (usage, victim) => victim.SubtractFrom(usage));
+        NodeAllocation AllocatedWithout(IEnumerable<PlacedTask[]> victimSets) =>
+            TasksOf(victimSets).Aggregate(initial, (allocated, victim) => victim.SubtractFrom(allocated));
     }
 
     /// <summary>The tasks that are preempted together: the target and those that use its network or volumes.</summary>
     /// <returns>null if any of them is pinned to the node, or if the target is already stopping or itself uses another
     /// task's network or volumes</returns>
-    private Occupant[]? VictimSetOf(Occupant target, ImmutableArray<Occupant> occupants)
+    private PlacedTask[]? VictimSetOf(PlacedTask target, ImmutableArray<PlacedTask> placedTasks)
     {
-        if (target.IsStopping || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
+        if (target.IsStopping || target.Task.Eviction is not null || target.Task.Allocation is { Shared.IsEmpty: false })
             return null;
-        var dependents = SharedTasks.AllDependentsOf(target.Holder, state);
-        Occupant[] victims = dependents.Count == 0
+        var dependents = SharedTasks.AllDependentsOf(target.Task, state);
+        PlacedTask[] victims = dependents.Count == 0
             ? [target]
-            : [target, .. occupants.Where(
-                peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Holder.Id))];
+            : [target, .. placedTasks.Where(
+                peer => !peer.IsStopping && dependents.Any(task => task.Id == peer.Task.Id))];
         return victims.Any(IsPinnedToNode) ? null : victims;
     }
 
-    private bool IsPinnedToNode(Occupant occupant) =>
-        occupant.Holder.PinnedNode is not null || LocalData.Has(state, occupant.Holder);
+    private bool IsPinnedToNode(PlacedTask placed) =>
+        placed.Task.PinnedNode is not null || LocalData.Has(state, placed.Task);
 
-    private static bool FreesLackingResource(Occupant[] victims, Claimant claimant, NodeUsage usage, Candidate node)
+    private static bool FreesLackingResource(PlacedTask[] victims, PendingGroup pending, NodeAllocation allocated, Candidate node)
     {
-        var request = claimant.Group.Request;
-        var usageLeft = victims.Aggregate(usage, (rest, victim) => victim.SubtractFrom(rest));
-        if (usageLeft.NanoCpus < usage.NanoCpus
-            && !NodeFilters.HasRoomFor(request.NanoCpus, usage.NanoCpus, node.Capacity.NanoCpus))
+        var request = pending.Group.Request;
+        var remaining = victims.Aggregate(allocated, (rest, victim) => victim.SubtractFrom(rest));
+        if (remaining.NanoCpus < allocated.NanoCpus
+            && !NodeFilters.HasRoomFor(request.NanoCpus, allocated.NanoCpus, node.Capacity.NanoCpus))
             return true;
-        if (usageLeft.MemoryBytes < usage.MemoryBytes
-            && !NodeFilters.HasRoomFor(request.MemoryBytes, usage.MemoryBytes, node.Capacity.MemoryBytes))
+        if (remaining.MemoryBytes < allocated.MemoryBytes
+            && !NodeFilters.HasRoomFor(request.MemoryBytes, allocated.MemoryBytes, node.Capacity.MemoryBytes))
             return true;
-        return request.Generic.Any(wanted =>
+        return request.Generic.Any(requested =>
         {
-            var free = Grants.FreeOf(wanted.Kind, node.Capacity, usage);
-            return free < wanted.Count && free < Grants.FreeOf(wanted.Kind, node.Capacity, usageLeft);
+            var free = NodeAllocator.FreeOf(requested.Kind, node.Capacity, allocated);
+            return free < requested.Count && free < NodeAllocator.FreeOf(requested.Kind, node.Capacity, remaining);
         });
     }
 
     /// <summary>Whether the donor of the last victim set can afford to lose all victims chosen from it.</summary>
-    private bool CanSpare(Occupant[][] victimSets, double minLevel)
+    private bool CanSpare(PlacedTask[][] victimSets, double minShare)
     {
         var queue = QueueOf(victimSets[^1][0]);
-        Occupant[][] donorSets = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
-        var lostByResource = TasksOf(donorSets).SelectMany(victim => Demand.Of(victim.Spec))
+        PlacedTask[][] donorSets = [.. victimSets.Where(victims => QueueOf(victims[0]) == queue)];
+        var lostByResource = TasksOf(donorSets).SelectMany(victim => ResourceAmount.Of(victim.Spec))
             .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
-        return donorSets.All(victims => victims.SelectMany(victim => Demand.Of(victim.Spec))
-            .Any(item => queue.CanSpare(item.Resource, lostByResource[item.Resource], minLevel)));
+        return donorSets.All(victims => victims.SelectMany(victim => ResourceAmount.Of(victim.Spec))
+            .Any(item => queue.CanSpare(item.Resource, lostByResource[item.Resource], minShare)));
     }
 
     /// <summary>Removes duplicates: a task that uses the network or volumes of two others is in two sets.</summary>
-    private static IEnumerable<Occupant> TasksOf(IEnumerable<Occupant[]> victimSets) =>
-        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Holder.Id);
+    private static IEnumerable<PlacedTask> TasksOf(IEnumerable<PlacedTask[]> victimSets) =>
+        victimSets.SelectMany(victims => victims).DistinctBy(victim => victim.Task.Id);
 
-    private QueueShare QueueOf(Occupant occupant) => shares.Of(occupant.Spec.Namespace);
+    private QueueShare QueueOf(PlacedTask placed) => shares.Of(placed.Spec.Namespace);
 }

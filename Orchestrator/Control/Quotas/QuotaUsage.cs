@@ -17,15 +17,15 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
     {
         var services = ns == Namespaces.Default
             ? state.Services.Values.Where(service => service.Namespace.Length == 0)
-            : state.Claims.StartingWith($"{Claim.OnNamespace(ns)}{(int)Table.Services}/")
-                .Select(claim => state.Services[claim.Value]);
+            : state.IndexEntries.StartingWith($"{IndexKey.OnNamespace(ns)}{(int)Table.Services}/")
+                .Select(entry => state.Services[entry.Value]);
         return services.Aggregate(default(QuotaUsage), (sum, service) => sum + Of(state, service));
     }
 
     public static QuotaUsage Of(StateSnapshot state, Service service)
     {
         var specs = SpecsInUse(state, service);
-        return service.Spec.Mode.IsPerNode
+        return service.Spec.Mode.IsGlobal
             ? Of(specs, specs.Max(spec => EligibleNodes(state, spec)))
             : Of(specs, state.ScaledSpecOf(service).Mode.Concurrency);
     }
@@ -68,7 +68,7 @@ public readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes, 
 
     /// <summary>Includes down and drained nodes, because no quota is checked when they get their task back.</summary>
     private static int EligibleNodes(StateSnapshot state, ServiceSpec spec) => state.Nodes.Values.Count(
-        node => PlacementFit.Allows(node, spec) && !SecurityFilters.Excludes(spec.Restrictions, node));
+        node => NodeEligibility.Allows(node, spec) && !SecurityFilters.Excludes(spec.Restrictions, node));
 
     private static long PortCount(ServiceSpec spec, PublishMode mode) =>
         spec.Endpoint?.Ports.Count(port => port.Mode == mode) ?? 0;

@@ -14,13 +14,13 @@ public sealed record BrokenReference(Service Dependent, ReferenceKind Kind, stri
 public static class BrokenReferences
 {
     private static readonly ReferenceKind[] Kinds =
-        [ReferenceKind.AuthServer, ReferenceKind.AwaitedService, ReferenceKind.SharedService];
+        [ReferenceKind.AuthServer, ReferenceKind.Dependency, ReferenceKind.SharedService];
 
     /// <returns>the broken references in all namespaces</returns>
     public static IReadOnlyList<BrokenReference> Of(StateSnapshot state, ImmutableArray<Change> changes)
     {
-        var before = state.Unscoped;
-        var candidates = changes.Where(change => change.Kind != ChangeKind.Require)
+        var before = state.AllNamespaces;
+        var candidates = changes.Where(change => change.Kind != ChangeKind.Precondition)
             .SelectMany(change => AffectedBy(before, change))
             .Where(service => Kinds.Any(kind => SpecReferences.Of(service.Spec, kind).Any()))
             .DistinctBy(service => service.Id).ToList();
@@ -32,7 +32,7 @@ public static class BrokenReferences
     private static IEnumerable<Service> AffectedBy(StateSnapshot state, Change change)
     {
         if (change.Table == Table.ServiceNames)
-            return RouteClaims.ServicesWithPrefix(state, RouteClaims.OnForwardAuth);
+            return RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnForwardAuth);
         return change.Table == Table.Services && state.Service(new(change.Key)) is { } service
             ? Dependents.Of(state, service).Append(service)
             : [];
@@ -55,7 +55,7 @@ public static class BrokenReferences
     }
 
     private static bool WillRun(StateSnapshot state, Service service) => service.Spec.Mode.IsJob
-        ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsOpen == true
+        ? ServiceOptions.Schedule.IsSet(service.Spec) || service.Job?.Newest?.IsActive == true
         : !InUse.IsScaledToZero(state, service);
 
     /// <summary>A reference from the dependent to a target service (the server), resolved in one snapshot.</summary>
@@ -83,7 +83,7 @@ public static class BrokenReferences
             }
             if (InUse.IsScaledToZero(state, server))
                 yield return $"{Name} has 0 replicas";
-            if (!state.Nodes.Values.Any(node => PlacementFit.Allows(node, server.Spec)))
+            if (!state.Nodes.Values.Any(node => NodeEligibility.Allows(node, server.Spec)))
                 yield return $"no node meets the constraints of {Name}";
             if (!IsCalled(server))
                 yield break;
@@ -110,7 +110,7 @@ public static class BrokenReferences
         }
 
         /// <summary>A dependent is assumed to call a service in its depends_on, unless it awaits completion.</summary>
-        private bool IsCalled(Service server) => kind == ReferenceKind.AwaitedService && !server.Spec.Mode.IsJob
+        private bool IsCalled(Service server) => kind == ReferenceKind.Dependency && !server.Spec.Mode.IsJob
             && !ServiceOptions.DependsOn.Of(dependent.Spec).Contains(new(target, StartCondition.Completed));
 
         private IEnumerable<string> SharedNetworks(Service server) =>

@@ -15,7 +15,7 @@ public static class DatabasePeers
         if (!IsCandidate(state, service))
             return [];
         var (stack, image) = (StackOf(service), RepositoryOf(service));
-        var similar = state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
+        var similar = state.AllNamespaces.Services.Values.Where(other => other.Namespace == service.Namespace
             && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image).ToArray();
         var writers = similar.SelectMany(DataSourcesOf, (writer, source) => (writer, source))
             .ToLookup(pair => pair.source, pair => pair.writer);

@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the services that refer to a service. <see cref="Claim"/> indexes the references. Pure.</summary>
+/// <summary>Finds the services that refer to a service. <see cref="IndexKey"/> indexes the references. Pure.</summary>
 internal static class Dependents
 {
     /// <summary>The services, in any namespace, that wait for this service to start, share its network or volumes, or
     /// authenticate requests through it.</summary>
     public static IEnumerable<Service> Of(StateSnapshot state, Service service) =>
-        ReferrerKeys(state, service.Id, service.Spec).Select(key => state.Unscoped.Services.GetValueOrDefault(key))
+        ReferrerKeys(state, service.Id, service.Spec).Select(key => state.AllNamespaces.Services.GetValueOrDefault(key))
             .OfType<Service>().Concat(AuthServers.ProtectedServicesOf(state, service.Id))
             .Where(other => other.Id != service.Id).DistinctBy(other => other.Id);
 
@@ -22,7 +22,7 @@ internal static class Dependents
 
     private static IEnumerable<string> ReferrerKeys(StateSnapshot state, ServiceId id, ServiceSpec spec) =>
         from name in new[] { spec.Name, id.Value }
-        from prefix in new[] { Claim.OnSharedService(spec.Namespace, name), Claim.OnAwaited(spec.Namespace, name) }
-        from claim in state.Claims.StartingWith(prefix)
-        select claim.Value;
+        from prefix in new[] { IndexKey.OnSharedService(spec.Namespace, name), IndexKey.OnDependency(spec.Namespace, name) }
+        from entry in state.IndexEntries.StartingWith(prefix)
+        select entry.Value;
 }

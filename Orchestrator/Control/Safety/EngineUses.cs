@@ -12,14 +12,14 @@ public static class EngineUses
     public static EngineUse Of(StateSnapshot state, Node node, EngineUseRequest request)
     {
         var inUse = new InUse(state);
-        var needs = request.IsForced ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
+        var references = request.IsForced ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         return new EngineUse
         {
             KeptVolumes = StringMap.Empty.SetItems(
                 from name in request.RemovedVolumes
-                let refusal = needs.RefusalFor(node, name)
-                where refusal is not null
-                select KeyValuePair.Create(name, refusal)),
+                let rejection = references.RejectionFor(node, name)
+                where rejection is not null
+                select KeyValuePair.Create(name, rejection)),
             Images = request.RemovesImages ? [.. inUse.Images()] : [],
             IdleImages = request.RemovesImages ? [.. IdleImages(state)] : [],
             Mounts = [.. request.MountedVolumes.Select(name => CurrentCopies.On(state, node.Id, name))],

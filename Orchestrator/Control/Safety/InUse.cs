@@ -12,10 +12,10 @@ namespace Orchestrator.Control.Safety;
 /// <param name="state">if it is scoped to a namespace, only references from that namespace are found</param>
 public sealed class InUse(StateSnapshot state)
 {
-    public VolumeNeeds Volumes => field ??= new(state, Specs);
+    public VolumeReferences Volumes => field ??= new(state, Specs);
 
     /// <summary>For <c>volume rm --force</c>: a service that a user has scaled to 0 does not count.</summary>
-    public VolumeNeeds VolumesUnlessScaledToZero =>
+    public VolumeReferences VolumesUnlessScaledToZero =>
         field ??= new(state, [.. Specs.Where(use => !IsScaledToZero(state, use.Service))]);
 
     private (Service Service, ServiceSpec Spec)[] Specs => field ??=
@@ -37,7 +37,7 @@ public sealed class InUse(StateSnapshot state)
             .Where(task => task.Desired <= TaskState.Complete
                 && (!task.Status.State.IsTerminal() || service.UpdateStatus is { IsPaused: true }))
             .Select(task => task.Revision).ToHashSet();
-        revisions.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsOpen).Select(run => run.Template));
+        revisions.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsActive).Select(run => run.Revision));
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } rollbackTarget })
             revisions.Add(rollbackTarget);
         revisions.Remove(service.TemplateRevision); // the current spec is prepended instead
@@ -46,10 +46,10 @@ public sealed class InUse(StateSnapshot state)
     }
 
     /// <summary>The services that need this version of a secret or config.</summary>
-    public IEnumerable<Service> ServicesOf(TaskFile file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
+    public IEnumerable<Service> ServicesOf(SecretOrConfig file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
         .Select(use => use.Service).DistinctBy(service => service.Id);
 
-    public bool IsUsed(TaskFile file) => ServicesOf(file).Any() || DnsDomainsOf(file).Any()
+    public bool IsUsed(SecretOrConfig file) => ServicesOf(file).Any() || DnsDomainsOf(file).Any()
         || BackupPolicyOf(file) is not null || BackupRunOf(file) is not null;
 
     public IEnumerable<Service> ServicesOf(NetworkId network) =>
@@ -61,19 +61,19 @@ public sealed class InUse(StateSnapshot state)
 
     /// <summary>Whether a service refers to the network, or any object has an address on it.</summary>
     public bool IsUsed(NetworkId network) =>
-        state.Claims.StartingWith(Claim.OnNetwork(network)).Any() || ServicesByNetwork.Contains(network.Value);
+        state.IndexEntries.StartingWith(IndexKey.OnNetwork(network)).Any() || ServicesByNetwork.Contains(network.Value);
 
     /// <summary>The policy that opens its repository with this secret.</summary>
-    public BackupPolicy? BackupPolicyOf(TaskFile file) => state.All(StoredKinds.BackupPolicies).Values
+    public BackupPolicy? BackupPolicyOf(SecretOrConfig file) => state.All(StoredKinds.BackupPolicies).Values
         .FirstOrDefault(policy => IsReferencedByName(file, policy.Namespace, policy.Settings.Repository.Secrets()));
 
     /// <summary>The unfinished backup or restore that opens its repository with this secret.</summary>
-    public BackupRun? BackupRunOf(TaskFile file) => state.All(StoredKinds.BackupRuns).Values
+    public BackupRun? BackupRunOf(SecretOrConfig file) => state.All(StoredKinds.BackupRuns).Values
         .Where(run => run is { IsFinished: false, Error.Length: 0 }) // after an error, no further step starts
         .FirstOrDefault(run => IsReferencedByName(file, run.Namespace, run.Settings.Repository.Secrets()));
 
     /// <summary>The domains whose DNS provider gets its credentials from this secret.</summary>
-    public IEnumerable<DnsDomain> DnsDomainsOf(TaskFile file) => state.All(StoredKinds.Acme).Values
+    public IEnumerable<DnsDomain> DnsDomainsOf(SecretOrConfig file) => state.All(StoredKinds.Acme).Values
         .SelectMany(settings => settings.DnsDomains).Where(domain => domain.Secret == file.Id);
 
     /// <summary>The images of the specs in use, followed by images that only retained revisions refer to.</summary>
@@ -99,7 +99,7 @@ public sealed class InUse(StateSnapshot state)
     /// <summary>Whether the service has 0 replicas and only a user can start it again. Idle autoscaled services and
     /// scheduled jobs start automatically, so they do not count.</summary>
     public static bool IsScaledToZero(StateSnapshot state, Service service) =>
-        service.Spec.Mode is { IsJob: false, IsPerNode: false, Replicas: 0 } && state.PolicyOf(service) is null;
+        service.Spec.Mode is { IsJob: false, IsGlobal: false, Replicas: 0 } && state.PolicyOf(service) is null;
 
     private IEnumerable<ServiceSpec> RetainedSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
         state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(x => x.Spec));
@@ -111,7 +111,7 @@ public sealed class InUse(StateSnapshot state)
         });
 
     /// <summary>Whether one of the names resolves to this secret. A name resolves to the current version.</summary>
-    private static bool IsReferencedByName(TaskFile file, string ns, IEnumerable<string> secrets) =>
+    private static bool IsReferencedByName(SecretOrConfig file, string ns, IEnumerable<string> secrets) =>
         file is Secret { IsReplaced: false } && file.Namespace == ns
         && secrets.Contains(file.Name, StringComparer.OrdinalIgnoreCase);
 }

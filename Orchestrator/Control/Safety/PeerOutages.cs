@@ -31,7 +31,7 @@ internal static class PeerOutages
             return false;
         if (Array.Exists(active, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
-        var isDrainRecent = NodeFitness.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
+        var isDrainRecent = NodeEviction.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
         return now < LastProgressOf(state, onceHealthy, active) + TimeoutOf(state, peer) || isDrainRecent;
     }
 
@@ -52,7 +52,7 @@ internal static class PeerOutages
     /// of their common node to end.</summary>
     private static bool MayDeadlock(StateSnapshot state, Service peer, ServiceTask[] onceHealthy, ServiceTask task) =>
         (IsReplacingTasks(state, peer) && StartGate.ReasonToWait(state, peer) is not null)
-        || (NodeFitness.IsDrained(state, task) && onceHealthy.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId);
+        || (NodeEviction.IsDrained(state, task) && onceHealthy.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId);
 
     private static TimeSpan TimeoutOf(StateSnapshot state, Service peer)
     {
@@ -88,7 +88,7 @@ internal static class PeerOutages
         task.RunningSince is { } since && (!HasCrashed(task) || task.Meta.UpdatedAt - since >= Defaults.StableRun);
 
     private static bool HasCrashed(ServiceTask task) =>
-        task.Status.State is TaskState.Failed or TaskState.Complete && TaskEnds.CountsAsFailure(task);
+        task.Status.State is TaskState.Failed or TaskState.Complete && TaskExits.CountsAsFailure(task);
 
     /// <summary>The task will not be restarted, or is in a crash loop.</summary>
     private static bool CannotRecover(StateSnapshot state, ServiceTask active, ServiceTask[] tasks)
@@ -97,7 +97,7 @@ internal static class PeerOutages
             || active.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
         // The failure count is not reset by a recovery, so it matters only if the latest task has crashed.
-        var latest = tasks.Where(t => WasHealthy(t) || TaskEnds.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
+        var latest = tasks.Where(t => WasHealthy(t) || TaskExits.CountsAsFailure(t)).MaxBy(t => t.Meta.CreatedAt);
         return active.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !WasHealthy(latest);
     }
 

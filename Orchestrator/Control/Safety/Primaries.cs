@@ -24,7 +24,7 @@ public static class Primaries
     /// </summary>
     public static bool MayHostPrimary(Node? node) =>
         node is ({ IsDown: false } or { Status: { IsDataPathDown: false, HasLeft: false } })
-        && node.Description.Abilities.HasFlag(AgentAbilities.RoleProbes);
+        && node.Description.Capabilities.HasFlag(AgentCapabilities.RoleProbes);
 
     /// <summary>Promotions are ordered by the Raft index, because the clocks of nodes and leaders may differ.</summary>
     public static ulong PromotionIndexAfter(StateSnapshot state, ServiceTask task, TaskStatus reported)

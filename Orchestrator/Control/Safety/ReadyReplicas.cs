@@ -9,7 +9,7 @@ internal sealed class ReadyReplicas
 {
     private readonly Dictionary<TaskSlot, List<ServiceTask>> _ready = [];
 
-    public ReadyReplicas(StateSnapshot state, Service service, Func<ServiceTask, bool> serves)
+    public ReadyReplicas(StateSnapshot state, Service service, Func<ServiceTask, bool> isReady)
     {
         var slots = new HashSet<TaskSlot>();
         foreach (var task in state.TasksOf(service.Id).Values)
@@ -19,12 +19,12 @@ internal sealed class ReadyReplicas
                 continue;
             slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
-            if (!serves(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
+            if (!isReady(task) || state.Node(task.NodeId!.Value) is not { IsReady: true })
                 IsInterruptedByVolumeOperation |= isDesired && VolumeLocks.IsStoppedByLock(state, task);
             else if (!_ready.TryAdd(task.SlotKey, [task]))
                 _ready[task.SlotKey].Add(task);
         }
-        var replicas = service.Spec.Mode.IsPerNode ? 0 : (int)Math.Min(state.ReplicasOf(service), int.MaxValue);
+        var replicas = service.Spec.Mode.IsGlobal ? 0 : (int)Math.Min(state.ReplicasOf(service), int.MaxValue);
         Expected = Math.Max(replicas, slots.Count);
     }
 
@@ -60,5 +60,5 @@ internal sealed class ReadyReplicas
     /// its replica counts as unavailable.</summary>
     private static bool IsDrainedWithData(StateSnapshot state, ServiceTask task) => task.PinnedNode is { } node
         && state.Node(node) is { Spec.Availability: Availability.Drain }
-        && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinnedByData(state, task);
+        && DisruptionCheck.HasBudget(state, task) && VolumeFailover.IsPinnedByData(state, task);
 }

@@ -18,13 +18,13 @@ public sealed class StopPermit
         (_storedCause, _now) = (state.Format >= Formats.Version05 ? cause : StopCause.Unknown, now);
 
     /// <summary>Counts the stops against the disruption budgets. The caller must propose
-    /// <see cref="AvailabilityGate.Preconditions"/> in the same transaction as the stops.</summary>
+    /// <see cref="DisruptionCheck.Preconditions"/> in the same transaction as the stops.</summary>
     /// <param name="waiting">why the tasks may not stop now; null if a permit is returned</param>
     public static StopPermit? Request(
-        AvailabilityGate gate, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
+        DisruptionCheck budgets, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
     {
-        waiting = gate.Admit(tasks, cause);
-        return waiting is null ? new(gate.State, cause, gate.Now) : null;
+        waiting = budgets.Admit(tasks, cause);
+        return waiting is null ? new(budgets.State, cause, budgets.Now) : null;
     }
 
     /// <summary>A permit for a cause that never has to wait.</summary>
@@ -64,7 +64,7 @@ public sealed class StopPermit
     public static ServiceTask CancelMove(ServiceTask task) => task with { Eviction = null };
 
     /// <summary>For a task that has ended, or that a permit has evicted.</summary>
-    public static ServiceTask Retire(ServiceTask task)
+    public static ServiceTask MarkShutdown(ServiceTask task)
     {
         Invariant.Require(task.Status.State.IsTerminal() || task.Eviction is { IsGraceful: false },
             "a live task needs a permit to stop");
@@ -79,7 +79,7 @@ public sealed class StopPermit
     }
 
     public static ServiceTask Start(ServiceTask task) =>
-        task.Desired < task.Goal ? task with { Desired = task.Goal } : task; // Running, or Complete for a job
+        task.Desired < task.TargetState ? task with { Desired = task.TargetState } : task; // Running, or Complete for a job
 
     public static ServiceTask ExtendSuspension(ServiceTask task, TimeSpan limit) =>
         task with { Suspension = task.Suspension! with { Limit = limit } };

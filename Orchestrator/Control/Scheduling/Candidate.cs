@@ -13,15 +13,15 @@ internal sealed class Candidate
     /// <summary>The ID of the task group that the counters describe. For any other group they read as zero.</summary>
     private long _groupId;
     private int _tasks;
-    private int _leaving;
+    private int _terminating;
     private int _failures;
 
     /// <param name="overcommit">the fraction by which CPU and memory may be overcommitted</param>
-    public Candidate(int index, Node node, NodeUsage usage, double overcommit)
+    public Candidate(int index, Node node, NodeAllocation allocated, double overcommit)
     {
         Index = index;
         Node = node;
-        Usage = usage;
+        Allocated = allocated;
         Capacity = Capacities.Of(node.Description, overcommit);
         TieBreaker = StableHash.Of(node.Id.Value);
         MaxTasks = LimitIn(node.Spec.Labels, LabelNames.Slots)
@@ -40,7 +40,7 @@ internal sealed class Candidate
     /// <inheritdoc cref="IsDiskFull"/>
     public bool IsUnderMemoryPressure { get; }
 
-    public NodeUsage Usage { get; set; }
+    public NodeAllocation Allocated { get; set; }
 
     /// <summary>Current only while <see cref="NodeLoads.IsActive"/>.</summary>
     public NodeLoad? Load { get; set; }
@@ -67,7 +67,7 @@ internal sealed class Candidate
     public int TasksIn(long groupId) => _groupId == groupId ? _tasks : 0;
 
     /// <summary>Tasks of the group's service on this node that are not about to be stopped.</summary>
-    public int StayingIn(long groupId) => _groupId == groupId ? _tasks - _leaving : 0;
+    public int ActiveTasksIn(long groupId) => _groupId == groupId ? _tasks - _terminating : 0;
 
     /// <summary>Recent failures of the group's service here.</summary>
     public int FailuresIn(long groupId) => _groupId == groupId ? _failures : 0;
@@ -77,13 +77,13 @@ internal sealed class Candidate
     {
         if (_groupId == groupId)
             return false;
-        (_groupId, _tasks, _leaving, _failures) = (groupId, 0, 0, 0);
+        (_groupId, _tasks, _terminating, _failures) = (groupId, 0, 0, 0);
         return true;
     }
 
     public void AddTasks(int count) => _tasks += count;
 
-    public void AddLeaving() => _leaving++;
+    public void AddTerminating() => _terminating++;
 
     public void AddFailure() => _failures++;
 }

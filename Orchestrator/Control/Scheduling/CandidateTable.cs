@@ -6,9 +6,9 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The scheduler's node cache, sorted by ID. It logs changes, so only changed nodes are reranked.</summary>
 /// <remarks>
-/// State snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodePool"/> reads
-/// the <see cref="Journal"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts
-/// the indexes and requires a new table. <see cref="NodeUsage"/> holds reservations, like Kubernetes' requests;
+/// State snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodeRanking"/> reads
+/// the <see cref="ChangeLog"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts
+/// the indexes and requires a new table. <see cref="NodeAllocation"/> holds reservations, like Kubernetes' requests;
 /// <see cref="UsageSnapshot"/> and <see cref="Loads"/> hold measured consumption.
 /// </remarks>
 internal sealed class CandidateTable
@@ -22,10 +22,10 @@ internal sealed class CandidateTable
     {
         _overcommit = OvercommitOf(state);
         _candidates = [.. state.Nodes.Values.Select(
-            (node, at) => new Candidate(at, node, state.UsageOf(node.Id), _overcommit))];
+            (node, at) => new Candidate(at, node, state.AllocatedOn(node.Id), _overcommit))];
         _byId = _candidates.ToDictionary(candidate => candidate.Node.Key, StringComparer.Ordinal);
         Loads = new NodeLoads(this);
-        Loads.BeginRun(state, usage);
+        Loads.BeginCycle(state, usage);
     }
 
     public NodeLoads Loads { get; }
@@ -35,7 +35,7 @@ internal sealed class CandidateTable
     public int Count => _candidates.Length;
 
     /// <summary>The indexes of changed nodes: <c>i</c> if reservations changed, <c>~i</c> if the node did.</summary>
-    public List<int> Journal { get; } = [];
+    public List<int> ChangeLog { get; } = [];
 
     public Candidate this[int index] => _candidates[index];
 
@@ -49,16 +49,16 @@ internal sealed class CandidateTable
     {
         if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)
             return false;
-        Loads.BeginRun(state, usage);
+        Loads.BeginCycle(state, usage);
         // Both maps are sorted by node ID, so one merge pass pairs them.
-        using var usages = state.UsageByNode.GetEnumerator();
-        var hasUsage = usages.MoveNext();
+        using var allocations = state.AllocatedByNode.GetEnumerator();
+        var hasAllocation = allocations.MoveNext();
         var at = 0;
         foreach (var node in state.Nodes.Values)
         {
-            while (hasUsage && string.CompareOrdinal(usages.Current.Key, node.Key) < 0)
-                hasUsage = usages.MoveNext();
-            var reserved = hasUsage && usages.Current.Key == node.Key ? usages.Current.Value : NodeUsage.None;
+            while (hasAllocation && string.CompareOrdinal(allocations.Current.Key, node.Key) < 0)
+                hasAllocation = allocations.MoveNext();
+            var reserved = hasAllocation && allocations.Current.Key == node.Key ? allocations.Current.Value : NodeAllocation.None;
             if (!TryUpdate(at++, node, reserved))
                 return false;
         }
@@ -67,7 +67,7 @@ internal sealed class CandidateTable
 
     private static double OvercommitOf(StateSnapshot state) => state.Cluster?.Spec.Overcommit ?? 0;
 
-    private bool TryUpdate(int at, Node node, NodeUsage usage)
+    private bool TryUpdate(int at, Node node, NodeAllocation usage)
     {
         var candidate = _candidates[at];
         if (!ReferenceEquals(candidate.Node, node))
@@ -75,12 +75,12 @@ internal sealed class CandidateTable
             if (candidate.Node.Id != node.Id)
                 return false;
             _byId[node.Key] = _candidates[at] = new Candidate(at, node, usage, _overcommit);
-            Journal.Add(~at);
+            ChangeLog.Add(~at);
         }
-        else if (!ReferenceEquals(candidate.Usage, usage))
+        else if (!ReferenceEquals(candidate.Allocated, usage))
         {
-            candidate.Usage = usage;
-            Journal.Add(at);
+            candidate.Allocated = usage;
+            ChangeLog.Add(at);
         }
         return true;
     }

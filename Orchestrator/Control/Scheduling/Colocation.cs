@@ -11,7 +11,7 @@ internal sealed class Colocation(StateSnapshot state, CandidateTable table)
 {
     private readonly Dictionary<string, AffinityIndex> _affinities = new(StringComparer.Ordinal);
 
-    public RunPlacements Placed { get; } = new();
+    public CyclePlacements Placed { get; } = new();
 
     public GroupAffinities AffinitiesOf(SchedulingRequest request) => IndexOf(request).For(request);
 

@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Chooses the node of one standalone container, with the filters and strategies of tasks. Pure.</summary>
 /// <param name="Node">null when none fits</param>
-/// <param name="Refusals">for each node that does not fit, its name and the first reason</param>
-public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refusals)
+/// <param name="Rejections">for each node that does not fit, its name and the first reason</param>
+public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Rejections)
 {
     /// <param name="extraFilter">an extra filter: returns the reason to reject a node, or null</param>
     /// <param name="preferred">wins among the nodes that satisfy the most soft constraints and affinities</param>
@@ -20,24 +20,24 @@ public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refus
         addresses.Begin(state);
         RetainedResources.AddTo(table, state);
         var request = new SchedulingRequest(new ServiceId(seed), 0, spec, state);
-        var group = new GroupNodes(request, table, new Colocation(state, table), new RunNetworks(state, addresses));
-        var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
+        var group = new TaskGroupContext(request, table, new Colocation(state, table), new CycleNetworks(state, addresses));
+        var (eligible, rejections) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
         foreach (var candidate in table.All)
         {
             var reason = extraFilter(candidate.Node)
                 ?? NodeFilters.All.FirstFailing(group, candidate)?.Detail(group, candidate).Problem;
             if (reason is null)
-                fitting.Add(candidate);
+                eligible.Add(candidate);
             else
-                refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
+                rejections.Add($"{candidate.Node.Description.Hostname}: {reason}");
         }
-        refusals.Sort(StringComparer.Ordinal);
-        var best = fitting.OrderBy(candidate => group.RankOf(candidate).SoftViolations) // violated soft constraints
+        rejections.Sort(StringComparer.Ordinal);
+        var best = eligible.OrderBy(candidate => group.RankOf(candidate).SoftViolations) // violated soft constraints
             .ThenBy(candidate => candidate.Node.Id != preferred)
             .ThenBy(candidate =>
                 request.Strategy == SchedulingStrategy.Random ? StableHash.Of(seed + candidate.Node.Key, 0) : 0)
             .ThenBy(group.RankOf).FirstOrDefault();
-        return new(best?.Node, refusals.ToImmutable());
+        return new(best?.Node, rejections.ToImmutable());
     }
 
     public static bool MeetsConstraints(Node node, ServiceSpec spec) =>

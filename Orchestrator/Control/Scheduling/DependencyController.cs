@@ -28,7 +28,7 @@ public sealed class DependencyController : IController
         var shared = state.Tasks.GetValueOrDefault(key);
         var permit = StopPermit.Unconditional(state, StopCause.OwnerStopped, context.Now);
         var evictions = state.DependentTasksOf(new TaskId(key)).Values
-            .Where(dependent => SharedTasks.IsStaying(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
+            .Where(dependent => SharedTasks.IsActive(dependent) && !SharedTasks.IsActiveFor(shared, dependent))
             .Select(dependent => Change.Update(permit.Evict(dependent, ReasonOf(dependent, key, state))));
         var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. part] });
@@ -39,7 +39,7 @@ public sealed class DependencyController : IController
     private static IEnumerable<string> KeysOf(string key, StateSnapshot state)
     {
         var task = state.Tasks.GetValueOrDefault(key);
-        foreach (var shared in task?.Grant?.Shared ?? [])
+        foreach (var shared in task?.Allocation?.Shared ?? [])
             yield return shared.TaskId.Value;
         if (state.DependentTasksOf(new TaskId(key)).Count > 0)
             yield return key;
@@ -47,7 +47,7 @@ public sealed class DependencyController : IController
 
     private static string ReasonOf(ServiceTask dependent, string lostId, StateSnapshot state)
     {
-        var serviceName = dependent.Grant!.Shared.First(shared => shared.TaskId.Value == lostId).Service;
+        var serviceName = dependent.Allocation!.Shared.First(shared => shared.TaskId.Value == lostId).Service;
         var resource = Dependencies.Of(state.SpecOf(dependent)).First(each => each.Service == serviceName).Description;
         var name = state.Tasks.TryGetValue(lostId, out var task) ? state.NameOf(task) : serviceName;
         return $"{name}, whose {resource} this task shares, has stopped or moved";

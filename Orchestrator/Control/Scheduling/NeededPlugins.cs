@@ -21,10 +21,10 @@ internal static class NeededPlugins
     }
 
     /// <summary>If an engine lists no plugin of this kind, the plugin is assumed to be present.</summary>
-    public static bool IsInstalled(string wanted, ImmutableArray<string> plugins)
+    public static bool IsInstalled(string requested, ImmutableArray<string> plugins)
     {
-        var kind = wanted[..(wanted.IndexOf('/') + 1)];
+        var kind = requested[..(requested.IndexOf('/') + 1)];
         return !plugins.Any(plugin => plugin.StartsWith(kind, StringComparison.Ordinal))
-            || plugins.Contains(wanted) || plugins.Contains(wanted + Latest);
+            || plugins.Contains(requested) || plugins.Contains(requested + Latest);
     }
 }

@@ -15,7 +15,7 @@ internal enum FilterScope
     Cluster,
 
     /// <summary>The node itself: constant during a run.</summary>
-    Fixed,
+    Static,
 
     /// <summary>The node's free capacity: can change from pass to fail during a run, but not back.</summary>
     Capacity,
@@ -33,14 +33,14 @@ internal enum FilterScope
 /// <param name="Passes">pure; false rejects the node</param>
 /// <param name="Explain">the rejection message for a number of nodes</param>
 internal sealed record NodeFilter(
-    string Name, FilterScope Scope, Func<GroupNodes, Candidate, bool> Passes,
-    Func<GroupNodes, int, string> Explain)
+    string Name, FilterScope Scope, Func<TaskGroupContext, Candidate, bool> Passes,
+    Func<TaskGroupContext, int, string> Explain)
 {
     /// <summary>The events after which a task that this filter has rejected is scheduled again.</summary>
-    public required WakeEvents Wakes { get; init; }
+    public required RequeueEvents RequeueOn { get; init; }
 
     /// <summary>What a node lacks. Called only for nodes that the filter rejects.</summary>
-    public required Func<GroupNodes, Candidate, RefusalDetail> Detail { get; init; }
+    public required Func<TaskGroupContext, Candidate, RejectionDetail> Detail { get; init; }
 }
 
 /// <summary>The filters in order. The first one that rejects a node is the reported reason.</summary>
@@ -49,71 +49,71 @@ internal static class NodeFilters
     public static ImmutableArray<NodeFilter> All { get; } =
     [
         ClusterFilter("lost network", (group, _) => group.Request.MissingNetwork is null,
-            WakeEvents.None, NetworkRefusals.LostNetwork),
-        ClusterFilter("encryption", CanBeEncrypted, WakeEvents.NodeNetworks, NetworkRefusals.Encryption),
-        ClusterFilter("addresses", HasFreeIpAddresses, WakeEvents.TaskEnds, NetworkRefusals.Addresses),
-        ClusterFilter("published ports", AvoidsIngressPorts, WakeEvents.TaskEnds, NetworkRefusals.PublishedPort),
+            RequeueEvents.None, NetworkRejections.LostNetwork),
+        ClusterFilter("encryption", CanBeEncrypted, RequeueEvents.NodeNetworks, NetworkRejections.Encryption),
+        ClusterFilter("addresses", HasFreeIpAddresses, RequeueEvents.TaskEnds, NetworkRejections.Addresses),
+        ClusterFilter("published ports", AvoidsIngressPorts, RequeueEvents.TaskEnds, NetworkRejections.PublishedPort),
         // The scheduler only tries nodes that have the task's volumes. This filter supplies the reason for the others.
         Filter("volumes", FilterScope.Slot, HasVolumes, "volume not on",
-            WakeEvents.Volumes, (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail),
-        new("ready", FilterScope.Fixed, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")
+            RequeueEvents.Volumes, (group, candidate) => group.Locality.MissingOn(candidate.Node.Id)!.Detail),
+        new("ready", FilterScope.Static, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")
         {
-            Wakes = WakeEvents.NodeReady,
-            Detail = (_, candidate) => RefusalDetails.NotReady(candidate),
+            RequeueOn = RequeueEvents.NodeReady,
+            Detail = (_, candidate) => RejectionDetails.NotReady(candidate),
         },
-        PressureAllowance.Disk,
-        PressureAllowance.Memory,
+        PressureToleration.Disk,
+        PressureToleration.Memory,
         SecurityFilters.ProcessRuntime,
         Filter("resources", FilterScope.Capacity, HasResources, "insufficient resources on",
-            WakeEvents.TaskEnds | WakeEvents.Capacity, RefusalDetails.Resources),
-        Filter("constraints", FilterScope.Fixed, MeetsConstraints, "scheduling constraints not satisfied on",
-            WakeEvents.NodeLabels, RefusalDetails.Constraints),
+            RequeueEvents.TaskEnds | RequeueEvents.Capacity, RejectionDetails.Resources),
+        Filter("constraints", FilterScope.Static, MeetsConstraints, "scheduling constraints not satisfied on",
+            RequeueEvents.NodeLabels, RejectionDetails.Constraints),
         Filter("affinities", FilterScope.Group, MeetsAffinities, "affinities not satisfied on",
-            WakeEvents.TaskPlaced | WakeEvents.TaskEnds | WakeEvents.NodeLabels | WakeEvents.NodeContent
-                | WakeEvents.NodeReady,
-            RefusalDetails.Affinities),
-        Filter("platform", FilterScope.Fixed, MatchesPlatform, "unsupported platform on",
-            WakeEvents.NodeLabels, RefusalDetails.Platform),
-        Filter("plugins", FilterScope.Fixed, HasPlugins, "missing plugin on",
-            WakeEvents.NodeContent, RefusalDetails.Plugins),
-        Filter("networks", FilterScope.Fixed, SupportsNetworks, "networking unavailable on",
-            WakeEvents.NodeNetworks, (_, candidate) => NetworkRefusals.Node(candidate.Node)),
-        Filter("pull policy", FilterScope.Fixed, SupportsPullPolicy, "unsupported pull policy on",
-            WakeEvents.NodeReady, (_, candidate) => RefusalDetails.PullPolicy(candidate)),
-        Filter("pushed image", FilterScope.Fixed, RunsPushedImages, "pushed images not supported on",
-            WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.PushedImages(candidate)),
+            RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds | RequeueEvents.NodeLabels | RequeueEvents.NodeContent
+                | RequeueEvents.NodeReady,
+            RejectionDetails.Affinities),
+        Filter("platform", FilterScope.Static, MatchesPlatform, "unsupported platform on",
+            RequeueEvents.NodeLabels, RejectionDetails.Platform),
+        Filter("plugins", FilterScope.Static, HasPlugins, "missing plugin on",
+            RequeueEvents.NodeContent, RejectionDetails.Plugins),
+        Filter("networks", FilterScope.Static, SupportsNetworks, "networking unavailable on",
+            RequeueEvents.NodeNetworks, (_, candidate) => NetworkRejections.Node(candidate.Node)),
+        Filter("pull policy", FilterScope.Static, SupportsPullPolicy, "unsupported pull policy on",
+            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.PullPolicy(candidate)),
+        Filter("pushed image", FilterScope.Static, RunsPushedImages, "pushed images not supported on",
+            RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.PushedImages(candidate)),
         SecurityFilters.AgentVersion,
         SecurityFilters.HostAccess,
-        Filter("secrets and configs", FilterScope.Fixed, SupportsFiles, "secrets and configs not supported on",
-            WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Files(candidate)),
-        Filter("templates", FilterScope.Fixed, SupportsTemplates, "unsupported template on",
-            WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Conditions(candidate)),
-        Filter("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
-            "swarmnet is too old on", WakeEvents.NodeReady,
-            (group, candidate) => RefusalDetails.Version(candidate, MissingFeature(group, candidate)!)),
+        Filter("secrets and configs", FilterScope.Static, SupportsFiles, "secrets and configs not supported on",
+            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.Files(candidate)),
+        Filter("templates", FilterScope.Static, SupportsTemplates, "unsupported template on",
+            RequeueEvents.NodeReady, (_, candidate) => RejectionDetails.Conditions(candidate)),
+        Filter("version", FilterScope.Static, (group, candidate) => MissingFeature(group, candidate) is null,
+            "swarmnet is too old on", RequeueEvents.NodeReady,
+            (group, candidate) => RejectionDetails.Version(candidate, MissingFeature(group, candidate)!)),
         Filter("ports", FilterScope.Group, HasFreeHostPorts, "host-mode port already in use on",
-            WakeEvents.TaskEnds | WakeEvents.NodeLabels, RefusalDetails.Ports),
+            RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, RejectionDetails.Ports),
         Filter("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
-            WakeEvents.TaskEnds, RefusalDetails.Replicas),
+            RequeueEvents.TaskEnds, RejectionDetails.Replicas),
         Filter("dependencies", FilterScope.Group, MeetsDependencies, "no task to share a network or volumes with on",
-            WakeEvents.TaskPlaced | WakeEvents.TaskEnds, RefusalDetails.Dependencies),
+            RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds, RejectionDetails.Dependencies),
         Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // like the kubelet's maxPods
-            WakeEvents.TaskEnds | WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.Slots(candidate)),
+            RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.Slots(candidate)),
     ];
 
     public static ImmutableArray<NodeFilter> Cluster { get; } = Of(FilterScope.Cluster);
 
-    public static ImmutableArray<NodeFilter> Fixed { get; } = Of(FilterScope.Fixed);
+    public static ImmutableArray<NodeFilter> Static { get; } = Of(FilterScope.Static);
 
     public static ImmutableArray<NodeFilter> Capacity { get; } = Of(FilterScope.Capacity);
 
     public static ImmutableArray<NodeFilter> Group { get; } = Of(FilterScope.Group);
 
-    public static bool PassAll(this ImmutableArray<NodeFilter> filters, GroupNodes group, Candidate candidate) =>
+    public static bool PassAll(this ImmutableArray<NodeFilter> filters, TaskGroupContext group, Candidate candidate) =>
         filters.FirstFailing(group, candidate) is null;
 
     public static NodeFilter? FirstFailing(
-        this ImmutableArray<NodeFilter> filters, GroupNodes group, Candidate candidate)
+        this ImmutableArray<NodeFilter> filters, TaskGroupContext group, Candidate candidate)
     {
         foreach (var filter in filters)
             if (!filter.Passes(group, candidate))
@@ -121,45 +121,45 @@ internal static class NodeFilters
         return null;
     }
 
-    private static NodeFilter Filter(string name, FilterScope scope, Func<GroupNodes, Candidate, bool> passes,
-        string message, WakeEvents wakes, Func<GroupNodes, Candidate, RefusalDetail> detail) =>
-        new(name, scope, passes, (_, count) => $"{message} {Nodes(count)}") { Wakes = wakes, Detail = detail };
+    private static NodeFilter Filter(string name, FilterScope scope, Func<TaskGroupContext, Candidate, bool> passes,
+        string message, RequeueEvents requeueOn, Func<TaskGroupContext, Candidate, RejectionDetail> detail) =>
+        new(name, scope, passes, (_, count) => $"{message} {Nodes(count)}") { RequeueOn = requeueOn, Detail = detail };
 
     private static NodeFilter ClusterFilter(
-        string name, Func<GroupNodes, Candidate, bool> passes, WakeEvents wakes, Func<GroupNodes, RefusalDetail> why) =>
+        string name, Func<TaskGroupContext, Candidate, bool> passes, RequeueEvents requeueOn, Func<TaskGroupContext, RejectionDetail> why) =>
         new(name, FilterScope.Cluster, passes, (group, _) => why(group).ToString())
         {
-            Wakes = wakes, Detail = (group, _) => why(group),
+            RequeueOn = requeueOn, Detail = (group, _) => why(group),
         };
 
-    private static bool HasVolumes(GroupNodes group, Candidate candidate) =>
-        group.Data.MissingOn(candidate.Node.Id) is null;
+    private static bool HasVolumes(TaskGroupContext group, Candidate candidate) =>
+        group.Locality.MissingOn(candidate.Node.Id) is null;
 
-    private static bool IsReady(GroupNodes group, Candidate candidate) => candidate.Node.IsAvailable;
+    private static bool IsReady(TaskGroupContext group, Candidate candidate) => candidate.Node.IsAvailable;
 
-    private static bool RunsPushedImages(GroupNodes group, Candidate candidate) =>
+    private static bool RunsPushedImages(TaskGroupContext group, Candidate candidate) =>
         !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))
         || candidate.Node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel);
 
-    private static bool HasResources(GroupNodes group, Candidate candidate) =>
-        HasResources(group.Request, candidate.Usage, candidate.Capacity);
+    private static bool HasResources(TaskGroupContext group, Candidate candidate) =>
+        HasResources(group.Request, candidate.Allocated, candidate.Capacity);
 
-    public static bool HasResources(SchedulingRequest request, NodeUsage usage, NodeResources capacity)
+    public static bool HasResources(SchedulingRequest request, NodeAllocation allocated, NodeResources capacity)
     {
         if (request.ReservesNothing)
             return true;
-        if (!HasRoomFor(request.NanoCpus, usage.NanoCpus, capacity.NanoCpus)
-            || !HasRoomFor(request.MemoryBytes, usage.MemoryBytes, capacity.MemoryBytes))
+        if (!HasRoomFor(request.NanoCpus, allocated.NanoCpus, capacity.NanoCpus)
+            || !HasRoomFor(request.MemoryBytes, allocated.MemoryBytes, capacity.MemoryBytes))
             return false;
-        foreach (var wanted in request.Generic)
-            if (wanted.Count > Grants.FreeOf(wanted.Kind, capacity, usage))
+        foreach (var requested in request.Generic)
+            if (requested.Count > NodeAllocator.FreeOf(requested.Kind, capacity, allocated))
                 return false;
         return true;
     }
 
-    public static bool HasRoomFor(long wanted, long used, long capacity) => wanted == 0 || wanted <= capacity - used;
+    public static bool HasRoomFor(long requested, long used, long capacity) => requested == 0 || requested <= capacity - used;
 
-    private static bool MeetsConstraints(GroupNodes group, Candidate candidate)
+    private static bool MeetsConstraints(TaskGroupContext group, Candidate candidate)
     {
         foreach (var constraint in group.Request.Constraints)
             if (constraint?.Matches(candidate.Node) != true)
@@ -167,27 +167,27 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool MeetsDependencies(GroupNodes group, Candidate candidate) => group.MeetsDependencies(candidate);
+    private static bool MeetsDependencies(TaskGroupContext group, Candidate candidate) => group.MeetsDependencies(candidate);
 
-    private static bool MeetsAffinities(GroupNodes group, Candidate candidate) => group.MeetsAffinities(candidate);
+    private static bool MeetsAffinities(TaskGroupContext group, Candidate candidate) => group.MeetsAffinities(candidate);
 
-    private static bool MatchesPlatform(GroupNodes group, Candidate candidate) =>
+    private static bool MatchesPlatform(TaskGroupContext group, Candidate candidate) =>
         Platforms.MatchAny(group.Request.Platforms, candidate.Node.Description.Platform);
 
     /// <summary>A node that reports no plugins is assumed to have all of them.</summary>
-    private static bool HasPlugins(GroupNodes group, Candidate candidate) =>
+    private static bool HasPlugins(TaskGroupContext group, Candidate candidate) =>
         group.Request.Plugins.IsEmpty
         || candidate.Node.Description.Plugins.IsEmpty
-        || group.Request.Plugins.All(wanted => NeededPlugins.IsInstalled(wanted, candidate.Node.Description.Plugins));
+        || group.Request.Plugins.All(requested => NeededPlugins.IsInstalled(requested, candidate.Node.Description.Plugins));
 
-    private static bool CanBeEncrypted(GroupNodes group, Candidate candidate) =>
+    private static bool CanBeEncrypted(TaskGroupContext group, Candidate candidate) =>
         group.Request.EncryptedNetwork is null || group.Networks.UnencryptedNodes.IsEmpty;
 
-    private static bool HasFreeIpAddresses(GroupNodes group, Candidate candidate) =>
+    private static bool HasFreeIpAddresses(TaskGroupContext group, Candidate candidate) =>
         group.Request.Networks.IsEmpty || group.Networks.FirstFull(group.Request.Networks) is null;
 
     /// <summary>Another service's ingress port is taken on every node.</summary>
-    private static bool AvoidsIngressPorts(GroupNodes group, Candidate candidate)
+    private static bool AvoidsIngressPorts(TaskGroupContext group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
             if (group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service)
@@ -196,7 +196,7 @@ internal static class NodeFilters
     }
 
     /// <summary>Version 0.1 reports no networking, and version 0.2 supports no extra subnets.</summary>
-    private static bool SupportsNetworks(GroupNodes group, Candidate candidate)
+    private static bool SupportsNetworks(TaskGroupContext group, Candidate candidate)
     {
         if (!group.Request.UsesNetworks)
             return true;
@@ -207,43 +207,43 @@ internal static class NodeFilters
                 || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty));
     }
 
-    private static bool SupportsPullPolicy(GroupNodes group, Candidate candidate) =>
-        Supports(AgentAbilities.PullPolicies, group, candidate);
+    private static bool SupportsPullPolicy(TaskGroupContext group, Candidate candidate) =>
+        Supports(AgentCapabilities.PullPolicies, group, candidate);
 
-    private static bool SupportsFiles(GroupNodes group, Candidate candidate) =>
-        Supports(AgentAbilities.TaskFiles, group, candidate);
+    private static bool SupportsFiles(TaskGroupContext group, Candidate candidate) =>
+        Supports(AgentCapabilities.TaskFiles, group, candidate);
 
-    private static bool SupportsTemplates(GroupNodes group, Candidate candidate) =>
-        Supports(AgentAbilities.Conditions, group, candidate)
+    private static bool SupportsTemplates(TaskGroupContext group, Candidate candidate) =>
+        Supports(AgentCapabilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 
     /// <returns>the first feature that the tasks need and the node's version lacks; null if there is none</returns>
-    private static string? MissingFeature(GroupNodes group, Candidate candidate)
+    private static string? MissingFeature(TaskGroupContext group, Candidate candidate)
     {
         var (request, node) = (group.Request, candidate.Node.Description);
-        if (Lacks(AgentAbilities.Pods) && PodFeatureOf(request) is { } podFeature)
+        if (Lacks(AgentCapabilities.Pods) && PodFeatureOf(request) is { } podFeature)
             return podFeature;
-        if (node.Runtime == NodeDescription.ProcessRuntime && !node.Abilities.HasFlag(AgentAbilities.Volumes)
+        if (node.Runtime == NodeDescription.ProcessRuntime && !node.Capabilities.HasFlag(AgentCapabilities.Volumes)
             && request.Spec.Template.HasMounts())
             return "mounts for process tasks";
-        return request.RequiredAbilities switch
+        return request.RequiredCapabilities switch
         {
-            _ when Lacks(AgentAbilities.ProbesAndFencing) => "probes and exclusive tasks",
-            _ when Lacks(AgentAbilities.NoNewPrivileges) => "no-new-privileges",
-            _ when Lacks(AgentAbilities.Gateway) => "domains, the mesh and network policies",
-            _ when Lacks(AgentAbilities.ServiceNames) => "service names",
-            _ when request.RequiredAbilities.HasFlag(AgentAbilities.ServiceNames) && Lacks(AgentAbilities.DataSafety) =>
+            _ when Lacks(AgentCapabilities.ProbesAndFencing) => "probes and exclusive tasks",
+            _ when Lacks(AgentCapabilities.NoNewPrivileges) => "no-new-privileges",
+            _ when Lacks(AgentCapabilities.Gateway) => "domains, the mesh and network policies",
+            _ when Lacks(AgentCapabilities.ServiceNames) => "service names",
+            _ when request.RequiredCapabilities.HasFlag(AgentCapabilities.ServiceNames) && Lacks(AgentCapabilities.DataSafety) =>
                 "service names for single replicas",
-            _ when Lacks(AgentAbilities.SecretDrivers) => "secrets with a driver",
-            _ when Lacks(AgentAbilities.RoleProbes) => "role probes and primary.SERVICE",
-            _ when Lacks(AgentAbilities.OneOffs) => OneOffLabels.Feature,
-            _ when Lacks(Uploads.Ability) && request.Spec.Template.HasUploads() => Uploads.Feature,
+            _ when Lacks(AgentCapabilities.SecretDrivers) => "secrets with a driver",
+            _ when Lacks(AgentCapabilities.RoleProbes) => "role probes and primary.SERVICE",
+            _ when Lacks(AgentCapabilities.OneOffs) => OneOffLabels.Feature,
+            _ when Lacks(Uploads.Capability) && request.Spec.Template.HasUploads() => Uploads.Feature,
             // Pull policies have their own filter.
             _ => OptionRules.LabelRequiring(
-                request.RequiredAbilities & ~node.Abilities & ~AgentAbilities.PullPolicies, request.Spec),
+                request.RequiredCapabilities & ~node.Capabilities & ~AgentCapabilities.PullPolicies, request.Spec),
         };
 
-        bool Lacks(AgentAbilities ability) => !Supports(ability, group, candidate);
+        bool Lacks(AgentCapabilities capability) => !Supports(capability, group, candidate);
     }
 
     private static string? PodFeatureOf(SchedulingRequest request)
@@ -256,24 +256,24 @@ internal static class NodeFilters
     }
 
     /// <summary>The node's agent reports this feature flag, or the tasks do not need it.</summary>
-    private static bool Supports(AgentAbilities ability, GroupNodes group, Candidate candidate) =>
-        (group.Request.RequiredAbilities & ability & ~candidate.Node.Description.Abilities) == 0;
+    private static bool Supports(AgentCapabilities capability, TaskGroupContext group, Candidate candidate) =>
+        (group.Request.RequiredCapabilities & capability & ~candidate.Node.Description.Capabilities) == 0;
 
-    private static bool HasFreeHostPorts(GroupNodes group, Candidate candidate)
+    private static bool HasFreeHostPorts(TaskGroupContext group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
-            if (!candidate.Usage.IsFree(port) || group.Networks.IsGatewayPort(port, candidate.Node))
+            if (!candidate.Allocated.IsFree(port) || group.Networks.IsGatewayPort(port, candidate.Node))
                 return false;
         return group.Request.PortRanges.IsEmpty
-            || Grants.TryChoosePorts(group, candidate.Node, candidate.Usage, 0, out _);
+            || NodeAllocator.TryChoosePorts(group, candidate.Node, candidate.Allocated, 0, out _);
     }
 
-    private static bool IsBelowMaxReplicas(GroupNodes group, Candidate candidate) =>
+    private static bool IsBelowMaxReplicas(TaskGroupContext group, Candidate candidate) =>
         group.Request.MaxReplicasPerNode == 0
         || (ulong)group.TasksOn(candidate) < group.Request.MaxReplicasPerNode;
 
-    private static bool IsBelowMaxTasks(GroupNodes group, Candidate candidate) =>
-        candidate.Usage.Tasks < candidate.MaxTasks;
+    private static bool IsBelowMaxTasks(TaskGroupContext group, Candidate candidate) =>
+        candidate.Allocated.Tasks < candidate.MaxTasks;
 
     private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
 

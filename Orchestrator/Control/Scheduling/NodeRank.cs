@@ -2,33 +2,33 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>A node's score, cached for all tasks with the same requirements. Lower is better, field by field.</summary>
 /// <param name="SoftViolations">the number of violated soft constraints</param>
-/// <param name="Share">the fractions of the node's CPU and memory that are reserved after placement, summed, in
+/// <param name="LoadScore">the fractions of the node's CPU and memory that are reserved after placement, summed, in
 /// millionths. Negated for the binpack strategy. For the usage strategy, the node's load after placement.</param>
 /// <param name="Tasks">the number of tasks on the node; negated for the binpack strategy</param>
-internal readonly record struct NodeRank(int SoftViolations, long Share, int Tasks, ulong TieBreaker)
+internal readonly record struct NodeRank(int SoftViolations, long LoadScore, int Tasks, ulong TieBreaker)
     : IComparable<NodeRank>
 {
     private const double Scale = 1_000_000;
 
-    /// <summary>In the unit of <see cref="Share"/>.</summary>
+    /// <summary>In the unit of <see cref="LoadScore"/>.</summary>
     public const double OnePercent = Scale / 100;
 
     public static NodeRank Of(SchedulingRequest request, Candidate candidate)
     {
-        if (request.Demand is { } demand) // set only for the usage strategy
-            return new(request.UnmetSoftCount(candidate.Node), candidate.Load!.ScoreWith(demand.Size),
-                candidate.Usage.Tasks, candidate.TieBreaker);
+        if (request.Estimate is { } estimate) // set only for the usage strategy
+            return new(request.UnmetSoftCount(candidate.Node), candidate.Load!.ScoreWith(estimate.Size),
+                candidate.Allocated.Tasks, candidate.TieBreaker);
         var sign = request.Strategy == SchedulingStrategy.Binpack ? -1 : 1;
         return new(request.UnmetSoftCount(candidate.Node), sign * ShareAfter(request, candidate),
-            sign * candidate.Usage.Tasks, candidate.TieBreaker);
+            sign * candidate.Allocated.Tasks, candidate.TieBreaker);
     }
 
     public int CompareTo(NodeRank other)
     {
         if (SoftViolations != other.SoftViolations)
             return SoftViolations.CompareTo(other.SoftViolations);
-        if (Share != other.Share)
-            return Share.CompareTo(other.Share);
+        if (LoadScore != other.LoadScore)
+            return LoadScore.CompareTo(other.LoadScore);
         return Tasks != other.Tasks ? Tasks.CompareTo(other.Tasks) : TieBreaker.CompareTo(other.TieBreaker);
     }
 
@@ -38,14 +38,14 @@ internal readonly record struct NodeRank(int SoftViolations, long Share, int Tas
 
     /// <summary>The reserved fraction after placement, in millionths; 0 if the task does not request any.</summary>
     public static long CpuAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
-        request.NanoCpus, candidate.Usage.NanoCpus, candidate.Capacity.NanoCpus);
+        request.NanoCpus, candidate.Allocated.NanoCpus, candidate.Capacity.NanoCpus);
 
     /// <inheritdoc cref="CpuAfter"/>
     public static long MemoryAfter(SchedulingRequest request, Candidate candidate) => ShareOf(
-        request.MemoryBytes, candidate.Usage.MemoryBytes, candidate.Capacity.MemoryBytes);
+        request.MemoryBytes, candidate.Allocated.MemoryBytes, candidate.Capacity.MemoryBytes);
 
-    private static long ShareOf(long wanted, long used, long capacity) =>
-        wanted == 0 || capacity <= 0 ? 0 : (long)(Scale * (used + wanted) / capacity);
+    private static long ShareOf(long requested, long used, long capacity) =>
+        requested == 0 || capacity <= 0 ? 0 : (long)(Scale * (used + requested) / capacity);
 }
 
 /// <summary>A node's rank for the next task of one group: a batch of identical pending tasks.</summary>
@@ -73,9 +73,9 @@ internal readonly record struct GroupRank(int Failures, int SoftViolations, int 
 
 /// <summary>The rank of a branch: the nodes with one label value of a spread preference, such as a zone.</summary>
 /// <param name="Tasks">the service's task count in the branch</param>
-internal readonly record struct BranchRank(GroupRank Best, int Tasks) : IComparable<BranchRank>
+internal readonly record struct TopologyRank(GroupRank Best, int Tasks) : IComparable<TopologyRank>
 {
-    public int CompareTo(BranchRank other)
+    public int CompareTo(TopologyRank other)
     {
         var order = Best.ComparePenalties(other.Best);
         if (order != 0)

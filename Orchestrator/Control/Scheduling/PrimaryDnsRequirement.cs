@@ -8,11 +8,11 @@ namespace Orchestrator.Control.Scheduling;
 /// </summary>
 internal static class PrimaryDnsRequirement
 {
-    public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
+    public static AgentCapabilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
         foreach (var network in networks)
-            if (state.Unscoped.Claims.StartingWith(Claim.OnPrimaries(network.Id)).Any()) // an index of these names
-                return AgentAbilities.RoleProbes;
-        return AgentAbilities.None;
+            if (state.AllNamespaces.IndexEntries.StartingWith(IndexKey.OnPrimaries(network.Id)).Any()) // an index of these names
+                return AgentCapabilities.RoleProbes;
+        return AgentCapabilities.None;
     }
 }

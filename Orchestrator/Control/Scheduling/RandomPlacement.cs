@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Places tasks uniformly at random on the eligible nodes that violate the fewest soft constraints.</summary>
-internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ulong seed)
+internal sealed class RandomPlacement(TaskGroupContext group, CandidateTable table, ulong seed)
 {
     private List<Candidate> _bestNodes = [];
     private ulong _draws;
@@ -17,7 +17,7 @@ internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ul
             var drawn = _bestNodes[at];
             if (NodeFilters.All.PassAll(group, drawn))
             {
-                table.Journal.Add(drawn.Index);
+                table.ChangeLog.Add(drawn.Index);
                 // The placement has changed the ranks of other nodes.
                 if (group.Place(drawn).Count > 0)
                     _bestNodes.Clear();

@@ -24,7 +24,7 @@ internal sealed class RetainedResources
 
     public static RetainedResources AddTo(CandidateTable table, StateSnapshot state)
     {
-        var retained = new RetainedResources(state.Unscoped, table);
+        var retained = new RetainedResources(state.AllNamespaces, table);
         retained.ReserveAll();
         return retained;
     }
@@ -35,7 +35,7 @@ internal sealed class RetainedResources
         if (task is not { NodeId: null, Run: 0, Restart: { } restart } // a job's task has Run > 0
             || state.Task(restart.Replaces) is not { NodeId: not null, Desired: TaskState.Shutdown } old)
             return null;
-        foreach (var stopped in AvailabilityGate.WithDependencies(state, old))
+        foreach (var stopped in DisruptionCheck.WithDependencies(state, old))
         {
             var nextRevision =
                 stopped.Id == old.Id ? task.Revision : state.Service(stopped.ServiceId)?.TemplateRevision;
@@ -71,13 +71,13 @@ internal sealed class RetainedResources
     }
 
     /// <summary>Counts the stopped tasks toward their service's per-node replica limit and anti-affinity.</summary>
-    public void CountTasksIn(GroupNodes group)
+    public void CountTasksIn(TaskGroupContext group)
     {
         if (!_byService.TryGetValue(group.Request.Service, out var reservations))
             return;
         foreach (var reservation in reservations)
             if (reservation.IsReserved && reservation.Replacement.ServiceId == group.Request.Service)
-                group.AddClaim(reservation.Node);
+                group.AddReservation(reservation.Node);
     }
 
     private void ReserveAll()
@@ -89,7 +89,7 @@ internal sealed class RetainedResources
             foreach (var task in _state.TasksOn(move.Source).Values)
                 if (task.Status.State.HoldsResources() && IsMovedBy(move, task))
                     Reserve(task, task, move.Target);
-        foreach (var task in _state.UnplacedTasks)
+        foreach (var task in _state.UnscheduledTasks)
         {
             if (task.Restart is null || PredecessorOf(_state, task) is not { } old || !old.Status.State.IsTerminal())
                 continue;
@@ -108,18 +108,18 @@ internal sealed class RetainedResources
             copy => copy is { IsActive: true, Lock.StopsTasks: true } && copy.Lock.Operation == move.Id));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
-        && AvailabilityGate.WithDependencies(_state, task).SelectMany(related => VolumeMounts.Of(_state, related))
+        && DisruptionCheck.WithDependencies(_state, task).SelectMany(related => VolumeMounts.Of(_state, related))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
     private void Reserve(ServiceTask task, ServiceTask stopped, NodeId? id)
     {
         if (id is null || _table.Find(id.Value.Value) is not { } node
-            || !PlacementFit.Allows(node.Node, _state.SpecOf(task)))
+            || !NodeEligibility.Allows(node.Node, _state.SpecOf(task)))
             return;
         var retained = new Reservation(task, stopped, node);
         SetReserved(retained, true);
         // Also listed under the services that the task depends on, so that its resources never block their placement.
-        foreach (var related in AvailabilityGate.WithDependencies(_state, stopped))
+        foreach (var related in DisruptionCheck.WithDependencies(_state, stopped))
             if (!_byService.TryAdd(related.ServiceId, [retained]))
                 _byService[related.ServiceId].Add(retained);
     }
@@ -128,8 +128,8 @@ internal sealed class RetainedResources
     {
         var (_, stopped, node) = reservation;
         reservation.IsReserved = isReserved;
-        node.Usage = node.Usage.WithTask(_state.SpecOf(stopped), stopped, isReserved ? +1 : -1);
-        _table.Journal.Add(node.Index); // marks the node as changed
+        node.Allocated = node.Allocated.WithTask(_state.SpecOf(stopped), stopped, isReserved ? +1 : -1);
+        _table.ChangeLog.Add(node.Index); // marks the node as changed
     }
 
     /// <param name="Replacement">the new task; during a move, the old task itself until it has ended</param>

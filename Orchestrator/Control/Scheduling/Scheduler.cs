@@ -7,8 +7,8 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>The assignment of a task to a node.</summary>
-/// <param name="Grant">its generic resources and host ports, and the tasks that it shares with; null if none</param>
-public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null)
+/// <param name="Allocation">its generic resources and host ports, and the tasks that it shares with; null if none</param>
+public sealed record Placed(ServiceTask Task, Node Node, TaskAllocation? Allocation = null)
 {
     public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
@@ -17,20 +17,20 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null
 }
 
 /// <summary>An unschedulable task, and why it fits on no node.</summary>
-public sealed record Refused(ServiceTask Task, string Reason)
+public sealed record Unschedulable(ServiceTask Task, string Reason)
 {
     /// <summary>Like Kubernetes' nominated node: its capacity is kept for the task. Replaces the stored one.</summary>
     public Nomination? Nomination { get; init; }
 }
 
 /// <summary>Each list is grouped by service. Pending tasks that were not retried are omitted.</summary>
-public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, ImmutableArray<Refused> Refused)
+public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, ImmutableArray<Unschedulable> Refused)
 {
     /// <summary>Each preemption is for one of the refused tasks.</summary>
     public ImmutableArray<Preempted> Preempted { get; init; } = [];
 
     /// <summary>When to decide again for tasks that wait for a delay to pass.</summary>
-    public DateTimeOffset? WakeAt { get; init; }
+    public DateTimeOffset? RequeueAt { get; init; }
 }
 
 /// <summary>
@@ -39,15 +39,15 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 /// </summary>
 /// <remarks>
 /// A decision groups the pending tasks by service revision, and places the groups in order of priority. For a group
-/// that does not fit, it records the <see cref="WakeEvents"/> that could help, like kube-scheduler's queueing hints,
+/// that does not fit, it records the <see cref="RequeueEvents"/> that could help, like kube-scheduler's queueing hints,
 /// and skips the group until one of them occurs.
 /// </remarks>
 public sealed class Scheduler
 {
     private readonly TaskAddresses _addresses = new();
     private CandidateTable? _table;
-    private NodePools? _pools;
-    private Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _awaitedEvents = [];
+    private RankingCache? _rankings;
+    private Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> _awaitedEvents = [];
 
     /// <summary>
     /// Clients create a stack's services one by one. A new volume is assigned to a node only this long after the
@@ -56,21 +56,21 @@ public sealed class Scheduler
     public TimeSpan StackDelay { get; init; }
 
     /// <summary>The events that could unblock a task that the last decision could not place.</summary>
-    public WakeEvents AwaitedEvents { get; private set; } = WakeEvents.All;
+    public RequeueEvents AwaitedEvents { get; private set; } = RequeueEvents.All;
 
     /// <param name="now">the end of the window for recent task failures</param>
     /// <param name="seed">for the random strategy</param>
     /// <param name="occurred">the events since the last decision; tasks that await other events are skipped</param>
     public SchedulingDecision Decide(
-        StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents occurred = WakeEvents.All,
+        StateSnapshot state, DateTimeOffset now, ulong seed, RequeueEvents occurred = RequeueEvents.All,
         UsageSnapshot? usage = null)
     {
-        if (_table is null || _pools is null || !_table.TryUpdate(state, usage))
-            _pools = new NodePools(_table = new CandidateTable(state, usage));
-        _pools.Trim();
-        var tasks = state.UnplacedTasks.ToArray();
+        if (_table is null || _rankings is null || !_table.TryUpdate(state, usage))
+            _rankings = new RankingCache(_table = new CandidateTable(state, usage));
+        _rankings.Trim();
+        var tasks = state.UnscheduledTasks.ToArray();
         _addresses.Begin(state);
-        var run = new SchedulingRun(state, new RunNetworks(state, _addresses), _pools, now, seed)
+        var cycle = new SchedulingCycle(state, new CycleNetworks(state, _addresses), _rankings, now, seed)
         {
             StackDelay = StackDelay,
         };
@@ -81,21 +81,21 @@ public sealed class Scheduler
         var groups = GroupsOf(tasks, state, skip: range => !usesFairShare && CanSkip(range, occurred));
         if (usesFairShare)
         {
-            var queues = new QueueRun(state, run, tasks, groups, _awaitedEvents);
+            var queues = new QueueCycle(state, cycle, tasks, groups, _awaitedEvents);
             // Groups that await queue events are always retried: each decision must reserve their capacity again.
-            groups.RemoveAll(group => CanSkip(group.From..group.To, occurred | WakeEvents.Queues));
+            groups.RemoveAll(group => CanSkip(group.From..group.To, occurred | RequeueEvents.Queues));
             PackLargestFirst(groups, _table);
             queues.Place(groups);
         }
         else
         {
             PackLargestFirst(groups, _table);
-            PlaceInOrder(run, tasks, groups);
+            PlaceInOrder(cycle, tasks, groups);
         }
-        AwaitedEvents = _awaitedEvents.Values.Aggregate(WakeEvents.None, (all, awaited) => all | awaited);
-        return run.ToDecision(tasks);
+        AwaitedEvents = _awaitedEvents.Values.Aggregate(RequeueEvents.None, (all, awaited) => all | awaited);
+        return cycle.ToDecision(tasks);
 
-        bool CanSkip(Range range, WakeEvents events) => StaysPending(tasks.AsSpan(range), state, previous, events);
+        bool CanSkip(Range range, RequeueEvents events) => StaysPending(tasks.AsSpan(range), state, previous, events);
     }
 
     /// <summary>Forces a retry of a changed service at the next decision.</summary>
@@ -108,19 +108,19 @@ public sealed class Scheduler
         return revisions.Length > 0;
     }
 
-    private void PlaceInOrder(SchedulingRun run, ServiceTask[] tasks, List<TaskGroup> groups)
+    private void PlaceInOrder(SchedulingCycle cycle, ServiceTask[] tasks, List<TaskGroup> groups)
     {
         foreach (var group in groups)
         {
-            var awaited = run.Place(tasks, group);
-            if (awaited != WakeEvents.None)
+            var awaited = cycle.Place(tasks, group);
+            if (awaited != RequeueEvents.None)
                 _awaitedEvents[group.Key] = awaited;
         }
     }
 
     /// <summary>The group keeps waiting if no awaited event occurred and all its tasks have a stored reason.</summary>
     private bool StaysPending(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
-        Dictionary<(ServiceId Service, ulong Revision), WakeEvents> previous, WakeEvents occurred)
+        Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> previous, RequeueEvents occurred)
     {
         var key = (group[0].ServiceId, group[0].Revision);
         if (!previous.TryGetValue(key, out var awaited) || (awaited & occurred) != 0

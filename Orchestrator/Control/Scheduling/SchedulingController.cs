@@ -30,7 +30,7 @@ public sealed class SchedulingController : IController
     private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
     /// <summary>The kinds of change since the last decision that may let a task fit. Initially all.</summary>
-    private WakeEvents _events = WakeEvents.All;
+    private RequeueEvents _events = RequeueEvents.All;
 
     private StateSnapshot _lastDecisionState = StateSnapshot.Empty;
     private ImmutableArray<Placed> _lastPlaced = [];
@@ -43,11 +43,11 @@ public sealed class SchedulingController : IController
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
-        if (!change.Snapshot.HasUnplacedTasks)
+        if (!change.Snapshot.HasUnscheduledTasks)
             return [];
         if (change.Keys is not { } keys)
         {
-            _events = WakeEvents.All;
+            _events = RequeueEvents.All;
             return [PendingTasksKey];
         }
         var hasNewWork = false;
@@ -77,20 +77,20 @@ public sealed class SchedulingController : IController
     {
         // Uncommitted placements held capacity for which other tasks may have been refused.
         if (!_lastPlaced.All(placed => context.State.Task(placed.Task.Id)?.NodeId == placed.Node.Id))
-            _events = WakeEvents.All;
+            _events = RequeueEvents.All;
         var decision = _scheduler.Decide(
             context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
-        (_events, _lastDecisionState, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
+        (_events, _lastDecisionState, _lastPlaced) = (RequeueEvents.None, context.State, decision.Placed);
         var placed = InBatches(decision.Placed).Select(batch => Assign(batch, context.Now));
-        var preempted = decision.Preempted.Select(item => Evict(item, RefusalOf(item.For, decision), context.Now));
+        var preempted = decision.Preempted.Select(item => Evict(item, UnschedulableOf(item.For, decision), context.Now));
         var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet(); // Evict stores their reasons
-        var refused = decision.Refused.Where(refusal => HasChanged(refusal) && !preemptors.Contains(refusal.Task.Id))
+        var unschedulable = decision.Refused.Where(pending => HasChanged(pending) && !preemptors.Contains(pending.Task.Id))
             .Chunk(MaxReasonsPerBatch).Select(batch => StoreReasons(batch, context.Now));
-        return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
+        return new ControllerDecision([.. placed, .. preempted, .. unschedulable], decision.RequeueAt);
     }
 
-    private static bool HasChanged(Refused refusal) =>
-        refusal.Task.Status.Error != refusal.Reason || refusal.Task.Nomination != refusal.Nomination;
+    private static bool HasChanged(Unschedulable pending) =>
+        pending.Task.Status.Error != pending.Reason || pending.Task.Nomination != pending.Nomination;
 
     private static IEnumerable<ImmutableArray<Placed>> InBatches(ImmutableArray<Placed> placed)
     {
@@ -117,11 +117,11 @@ public sealed class SchedulingController : IController
             State = TaskState.Assigned, Timestamp = now, Message = "scheduler assigned task to node",
         };
         var nodes = batch.Select(placed => placed.Node).Distinct<Node>(ReferenceEqualityComparer.Instance)
-            .Select(Change.Require);
+            .Select(Change.Precondition);
         var tasks = batch.Select(placed => Change.Update(placed.Task with
         {
             NodeId = placed.Node.Id,
-            Grant = placed.Grant,
+            Allocation = placed.Allocation,
             Nomination = null,
             IsIsolated = placed.Volumes.Any(DumpLoads.IsLoading),
             Addresses = placed.Addresses,
@@ -130,27 +130,27 @@ public sealed class SchedulingController : IController
         }));
         // If several tasks share a volume, the row with the most slots is the newest.
         var volumes = batch.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
-            .GroupBy(volume => volume.Key).Select(rows => VolumeDraft.ChangeOf(rows.MaxBy(row => row.Slots.Length)!));
+            .GroupBy(volume => volume.Key).Select(rows => VolumeChangeSet.ChangeOf(rows.MaxBy(row => row.Slots.Length)!));
         return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
     }
 
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>
-    private static Transaction Evict(Preempted item, Refused refused, DateTimeOffset now) => new()
+    private static Transaction Evict(Preempted item, Unschedulable unschedulable, DateTimeOffset now) => new()
     {
-        Changes = [Change.Require(item.Node), WithReason(refused, now), .. item.Victims.Select(Change.Update)],
+        Changes = [Change.Precondition(item.Node), WithReason(unschedulable, now), .. item.Victims.Select(Change.Update)],
     };
 
-    private static Refused RefusalOf(ServiceTask task, SchedulingDecision decision) =>
-        decision.Refused.First(refused => refused.Task.Id == task.Id);
+    private static Unschedulable UnschedulableOf(ServiceTask task, SchedulingDecision decision) =>
+        decision.Refused.First(unschedulable => unschedulable.Task.Id == task.Id);
 
-    private static Transaction StoreReasons(Refused[] batch, DateTimeOffset now) =>
-        new() { Changes = [.. batch.Select(refused => WithReason(refused, now))] };
+    private static Transaction StoreReasons(Unschedulable[] batch, DateTimeOffset now) =>
+        new() { Changes = [.. batch.Select(unschedulable => WithReason(unschedulable, now))] };
 
     /// <summary>Keeps the status timestamp, which records since when the task is pending.</summary>
-    private static Change WithReason(Refused refused, DateTimeOffset now) => Change.Update(refused.Task with
+    private static Change WithReason(Unschedulable unschedulable, DateTimeOffset now) => Change.Update(unschedulable.Task with
     {
-        Meta = refused.Task.Meta.Touched(now),
-        Status = refused.Task.Status with { Error = refused.Reason },
-        Nomination = refused.Nomination,
+        Meta = unschedulable.Task.Meta.Touched(now),
+        Status = unschedulable.Task.Status with { Error = unschedulable.Reason },
+        Nomination = unschedulable.Nomination,
     });
 }

@@ -7,12 +7,12 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
 /// Decides which state changes make the scheduler retry pending tasks, like kube-scheduler's queueing hints. Retries
-/// are expensive, and most changes cannot help. <see cref="WakeEvents.TaskEnds"/> also stands for a freed address or
-/// port, and <see cref="WakeEvents.TaskPlaced"/> for any change that may satisfy an affinity or a dependency. Pure.
+/// are expensive, and most changes cannot help. <see cref="RequeueEvents.TaskEnds"/> also stands for a freed address or
+/// port, and <see cref="RequeueEvents.TaskPlaced"/> for any change that may satisfy an affinity or a dependency. Pure.
 /// </summary>
 internal static class SchedulingEvents
 {
-    public static WakeEvents Of(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
+    public static RequeueEvents Of(ChangedKey key, StateSnapshot now, StateSnapshot before) => key.Table switch
     {
         Table.Nodes => OfNode(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Tasks => OfTask(now.Tasks.GetValueOrDefault(key.Key), before.Tasks.GetValueOrDefault(key.Key)),
@@ -20,28 +20,28 @@ internal static class SchedulingEvents
             OfService(now.Services.GetValueOrDefault(key.Key), before.Services.GetValueOrDefault(key.Key)),
         Table.Clusters => OfCluster(now.Cluster, before.Cluster),
         // A removed container releases its address, like a finished task.
-        Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
-        Table.Standalones => WakeEvents.TaskEnds | WakeEvents.TaskPlaced,
-        Table.GatewaySettings => WakeEvents.TaskEnds, // the gateway may have released a port
-        Table.Volumes or Table.Placements => WakeEvents.Volumes,
+        Table.Containers => now.Containers.ContainsKey(key.Key) ? RequeueEvents.None : RequeueEvents.TaskEnds,
+        Table.Standalones => RequeueEvents.TaskEnds | RequeueEvents.TaskPlaced,
+        Table.GatewaySettings => RequeueEvents.TaskEnds, // the gateway may have released a port
+        Table.Volumes or Table.Placements => RequeueEvents.Volumes,
         Table.Namespaces => QueueSettings.AreEqual(QueueOf(key, now), QueueOf(key, before))
-            ? WakeEvents.None
-            : WakeEvents.All,
+            ? RequeueEvents.None
+            : RequeueEvents.All,
         Table.Networks => now.Networks.GetValueOrDefault(key.Key) is { ExtraSubnets.IsEmpty: false }
-            ? WakeEvents.TaskEnds // an added subnet has free addresses
-            : WakeEvents.None,
-        _ => WakeEvents.None,
+            ? RequeueEvents.TaskEnds // an added subnet has free addresses
+            : RequeueEvents.None,
+        _ => RequeueEvents.None,
     };
 
     public static bool StartsWaiting(ServiceTask? task, ServiceTask? old) => IsPending(task) && !IsPending(old);
 
     /// <summary>A new name or label may satisfy a task's affinity. A changed priority may allow preemption.</summary>
-    private static WakeEvents OfService(Service? service, Service? old)
+    private static RequeueEvents OfService(Service? service, Service? old)
     {
-        var events = ReleasesAddressOrPort(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
+        var events = ReleasesAddressOrPort(old, service) ? RequeueEvents.TaskEnds : RequeueEvents.None;
         if (!LabelsDiffer(service, old))
             return events;
-        return PriorityOf(service) == PriorityOf(old) ? events | WakeEvents.TaskPlaced : WakeEvents.All;
+        return PriorityOf(service) == PriorityOf(old) ? events | RequeueEvents.TaskPlaced : RequeueEvents.All;
     }
 
     private static bool ReleasesAddressOrPort(Service? old, Service? service) => old is not null
@@ -63,55 +63,55 @@ internal static class SchedulingEvents
         || !service.Spec.Labels.SequenceEqual(old.Spec.Labels)
         || !service.Spec.Template.Container.Labels.SequenceEqual(old.Spec.Template.Container.Labels);
 
-    public static WakeEvents OfTask(ServiceTask? task, ServiceTask? old)
+    public static RequeueEvents OfTask(ServiceTask? task, ServiceTask? old)
     {
-        var events = WakeEvents.None;
+        var events = RequeueEvents.None;
         // The task may have been both assigned and finished since the previous snapshot.
         var mayHaveHeldResources = HoldsResources(old) || (IsPending(old) && task is not { NodeId: null });
         if (mayHaveHeldResources && !HoldsResources(task))
-            events |= WakeEvents.TaskEnds;
+            events |= RequeueEvents.TaskEnds;
         // Dependent tasks wait while this one is pending. Those that use its network or volumes also wait while it is
         // suspended, as for a backup.
         var wasAssigned = task?.NodeId is not null && task.NodeId != old?.NodeId;
         var wasResumed = old?.Suspension is not null && task?.Suspension is null;
         if (wasAssigned || wasResumed || (IsPending(old) && !IsPending(task)))
-            events |= WakeEvents.TaskPlaced;
-        return ChangesQueueShare(task, old) ? events | WakeEvents.Queues : events;
+            events |= RequeueEvents.TaskPlaced;
+        return ChangesQueueShare(task, old) ? events | RequeueEvents.Queues : events;
     }
 
     /// <summary>A namespace's fair share changes when its task is nominated for a node, evicted or stopped.</summary>
     private static bool ChangesQueueShare(ServiceTask? task, ServiceTask? old) => task is not null && old is not null
         && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
-            || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old));
+            || ReservationTable.IsStopping(task) != ReservationTable.IsStopping(old));
 
     private static QueueSettings? QueueOf(ChangedKey key, StateSnapshot state) =>
         state.All(StoredKinds.Namespaces).GetValueOrDefault(key.Key)?.Queue;
 
     private static bool HoldsResources(ServiceTask? task) => task is not null && TaskTable.OccupiesNode(task);
 
-    private static bool IsPending(ServiceTask? task) => task is not null && TaskTable.IsUnplaced(task);
+    private static bool IsPending(ServiceTask? task) => task is not null && TaskTable.IsUnscheduled(task);
 
-    private static WakeEvents OfNode(Node? node, Node? old)
+    private static RequeueEvents OfNode(Node? node, Node? old)
     {
         if (node is null)
-            return WakeEvents.NodeNetworks | WakeEvents.Volumes | WakeEvents.Queues; // its tasks end separately
+            return RequeueEvents.NodeNetworks | RequeueEvents.Volumes | RequeueEvents.Queues; // its tasks end separately
         if (old is null || (node.IsSchedulable && !old.IsSchedulable))
-            return WakeEvents.All;
+            return RequeueEvents.All;
         var (current, previous) = (node.Description, old.Description);
-        if (current.Abilities != previous.Abilities)
-            return WakeEvents.All; // the node was upgraded
-        var events = WakeEvents.None;
+        if (current.Capabilities != previous.Capabilities)
+            return RequeueEvents.All; // the node was upgraded
+        var events = RequeueEvents.None;
         if (!AreEqual(current.Resources, previous.Resources) || !AreEqual(current.Reserved, previous.Reserved))
-            events |= WakeEvents.Capacity;
+            events |= RequeueEvents.Capacity;
         if (node.IsSchedulable != old.IsSchedulable || QueueShares.AddsCapacity(node) != QueueShares.AddsCapacity(old))
-            events |= WakeEvents.Queues;
+            events |= RequeueEvents.Queues;
         if (AttributesDiffer(node, old))
-            events |= WakeEvents.NodeLabels;
+            events |= RequeueEvents.NodeLabels;
         if (!current.Images.SequenceEqual(previous.Images) || !current.Plugins.SequenceEqual(previous.Plugins))
-            events |= WakeEvents.NodeContent;
+            events |= RequeueEvents.NodeContent;
         if (current.Networking != previous.Networking || node.Number != old.Number || node.IsDown != old.IsDown)
-            events |= WakeEvents.NodeNetworks;
-        return VolumeAvailabilityDiffers(node, old) ? events | WakeEvents.Volumes : events;
+            events |= RequeueEvents.NodeNetworks;
+        return VolumeAvailabilityDiffers(node, old) ? events | RequeueEvents.Volumes : events;
     }
 
     private static bool VolumeAvailabilityDiffers(Node node, Node old) =>
@@ -119,7 +119,7 @@ internal static class SchedulingEvents
         || node.Description.Volumes?.IsFromBackup != old.Description.Volumes?.IsFromBackup
         || !(node.Description.Volumes?.Volumes ?? []).SequenceEqual(old.Description.Volumes?.Volumes ?? []);
 
-    public static bool MayChangeFit(Node node, Node old) =>
+    public static bool AffectsEligibility(Node node, Node old) =>
         AttributesDiffer(node, old) || node.IsSchedulable != old.IsSchedulable;
 
     private static bool AreEqual(NodeResources first, NodeResources other) =>
@@ -135,6 +135,6 @@ internal static class SchedulingEvents
         || !node.Description.EngineLabels.SequenceEqual(old.Description.EngineLabels);
 
     /// <summary>The cluster object also changes for unrelated reasons, such as token rotation.</summary>
-    private static WakeEvents OfCluster(Cluster? cluster, Cluster? old) =>
-        WakeEvents.Volumes | (cluster?.Spec.Overcommit == old?.Spec.Overcommit ? WakeEvents.None : WakeEvents.Capacity);
+    private static RequeueEvents OfCluster(Cluster? cluster, Cluster? old) =>
+        RequeueEvents.Volumes | (cluster?.Spec.Overcommit == old?.Spec.Overcommit ? RequeueEvents.None : RequeueEvents.Capacity);
 }

@@ -32,11 +32,11 @@ public sealed class SchedulingRequest
         Ports = spec.Endpoint is null ? [] : [.. HostPort.Of(spec)];
         Networks = state.NetworksOf(spec);
         EncryptedNetwork = Networks.FirstOrDefault(static network => network.Spec.IsEncrypted);
-        PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, assignsPorts: !Networks.IsEmpty)];
+        PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
         Restrictions = spec.Restrictions | current.Restrictions;
-        RequiredAbilities = AbilitiesOfSettings(current, state) | AbilitiesOfTemplate(spec, state);
+        RequiredCapabilities = CapabilitiesOfSettings(current, state) | CapabilitiesOfTemplate(spec, state);
         Dependencies = Core.Model.Dependencies.Of(spec);
         Strategy = StrategyOf(current, state);
         Replicas = (int)Math.Min(int.MaxValue, current.Mode.Concurrency);
@@ -57,8 +57,8 @@ public sealed class SchedulingRequest
 
     public SchedulingStrategy Strategy { get; }
 
-    /// <summary>A task's expected load; only for the usage strategy. <see cref="GroupNodes"/> sets it.</summary>
-    internal TaskDemand? Demand { get; set; }
+    /// <summary>A task's expected load; only for the usage strategy. <see cref="TaskGroupContext"/> sets it.</summary>
+    internal UsageEstimate? Estimate { get; set; }
 
     /// <summary>How many tasks the service runs at once.</summary>
     public int Replicas { get; }
@@ -97,7 +97,7 @@ public sealed class SchedulingRequest
     /// <summary>The node must support networking, even for node-local networks.</summary>
     public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
-    public AgentAbilities RequiredAbilities { get; }
+    public AgentCapabilities RequiredCapabilities { get; }
 
     /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
     public bool HasPodFieldsInFiles { get; }
@@ -122,7 +122,7 @@ public sealed class SchedulingRequest
     }
 
     /// <summary>Requests with equal keys filter and rank nodes alike, so they share one ranked list of nodes.</summary>
-    internal PoolKey PoolKey
+    internal RankingKey PoolKey
     {
         get
         {
@@ -132,7 +132,7 @@ public sealed class SchedulingRequest
             var hasExtraSubnets = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
             var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
-            var needsFeatures = RequiredAbilities != AgentAbilities.None || Restrictions != HostRestrictions.None;
+            var needsFeatures = RequiredCapabilities != AgentCapabilities.None || Restrictions != HostRestrictions.None;
             var isUnconstrained = !hasRules && !needsHostSetup && !needsFeatures && !hasMounts && !isPushed;
             var otherRequirements = isUnconstrained ? "" : Encode(
                 Constraints.Select(constraint => constraint?.Text ?? ""),
@@ -141,8 +141,8 @@ public sealed class SchedulingRequest
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
                 NetworkKind(),
-                [$"{(int)RequiredAbilities}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
-            return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.SizeKey ?? 0, otherRequirements);
+                [$"{(int)RequiredCapabilities}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
+            return new RankingKey(Strategy, NanoCpus, MemoryBytes, Estimate?.SizeKey ?? 0, otherRequirements);
         }
     }
 
@@ -157,22 +157,22 @@ public sealed class SchedulingRequest
         spec.Template.Networks.Select(attachment => attachment.Network)
             .FirstOrDefault(id => !NodeNetworks.Has(id) && state.Network(new(id))?.IsVisibleIn(spec.Namespace) != true);
 
-    private AgentAbilities AbilitiesOfSettings(ServiceSpec current, StateSnapshot state) =>
-        OptionRules.RequiredAbilities(Spec, current) | SecurityFilters.RequiredAbilities(Spec, Restrictions)
-        | GatewayNeeds.Of(state, current, Networks) | ServiceNameNeeds.Of(state, Networks)
+    private AgentCapabilities CapabilitiesOfSettings(ServiceSpec current, StateSnapshot state) =>
+        OptionRules.RequiredCapabilities(Spec, current) | SecurityFilters.RequiredCapabilities(Spec, Restrictions)
+        | GatewayRequirements.Of(state, current, Networks) | ServiceNameRequirements.Of(state, Networks)
         | PrimaryDnsRequirement.Of(state, Networks);
 
     /// <summary>The node agent features that the task template needs. <c>Teams</c> is namespace support.</summary>
-    private AgentAbilities AbilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
-        (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentAbilities.Teams : 0)
-        | (PodFeatures.FirstUsedBy(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
-        | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
-        | (spec.Template.UsesFiles() ? AgentAbilities.TaskFiles : 0)
-        | (spec.Template.HasUploads() ? Uploads.Ability : 0)
-        | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentAbilities.OneOffs : 0)
-        | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
-        | (spec.Template.AnyContainer(static item => item.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
-        | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
+    private AgentCapabilities CapabilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
+        (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
+        | (PodFeatures.FirstUsedBy(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentCapabilities.Pods)
+        | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentCapabilities.Pods : 0)
+        | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0)
+        | (spec.Template.HasUploads() ? Uploads.Capability : 0)
+        | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentCapabilities.OneOffs : 0)
+        | (DriverSecrets.Of(state, spec.Template).Any() ? AgentCapabilities.SecretDrivers : 0)
+        | (spec.Template.AnyContainer(static item => item.NoNewPrivileges) ? AgentCapabilities.NoNewPrivileges : 0)
+        | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentCapabilities.Conditions : 0);
 
     /// <summary>Prefixes each item with its length, so that different lists never give the same text.</summary>
     private static string Encode(params ReadOnlySpan<IEnumerable<string>> lists)
@@ -189,5 +189,5 @@ public sealed class SchedulingRequest
 }
 
 /// <param name="Other">all other requirements, encoded as text</param>
-internal readonly record struct PoolKey(
-    SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int DemandClass, string Other);
+internal readonly record struct RankingKey(
+    SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int SizeClass, string Other);

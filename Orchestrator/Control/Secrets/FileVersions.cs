@@ -10,12 +10,12 @@ public static class FileVersions
     /// <summary>The number of newest versions kept for rollback even if no revision references them.</summary>
     private const int KeptVersions = 5;
 
-    public static TaskFile? Find(StateSnapshot state, FileId id) =>
-        (TaskFile?)state.Secrets.GetValueOrDefault(id.Value) ?? state.Configs.GetValueOrDefault(id.Value);
+    public static SecretOrConfig? Find(StateSnapshot state, FileId id) =>
+        (SecretOrConfig?)state.Secrets.GetValueOrDefault(id.Value) ?? state.Configs.GetValueOrDefault(id.Value);
 
     /// <summary>All versions with this file's name, newest first.</summary>
-    public static IEnumerable<TaskFile> Of(StateSnapshot state, TaskFile file) =>
-        (file is Secret ? state.Secrets.Values : (IEnumerable<TaskFile>)state.Configs.Values)
+    public static IEnumerable<SecretOrConfig> Of(StateSnapshot state, SecretOrConfig file) =>
+        (file is Secret ? state.Secrets.Values : (IEnumerable<SecretOrConfig>)state.Configs.Values)
             .Where(other => other.Namespace == file.Namespace
             && other.Name.Equals(file.Name, StringComparison.OrdinalIgnoreCase))
             .OrderByDescending(other => other.Number);
@@ -23,9 +23,9 @@ public static class FileVersions
     /// <summary>Creates a new version, and updates each service that is not pinned to an older version.</summary>
     /// <param name="next">the new version: a copy of the current one, with a new ID and the changes applied</param>
     public static ImmutableArray<Change> RotationChanges(
-        StateSnapshot state, TaskFile current, TaskFile next, DateTimeOffset now)
+        StateSnapshot state, SecretOrConfig current, SecretOrConfig next, DateTimeOffset now)
     {
-        TaskFile[] older = [.. Of(state, current)];
+        SecretOrConfig[] older = [.. Of(state, current)];
         return
         [
             // Service updates come first: they may require the current version before it is marked as replaced.
@@ -38,7 +38,7 @@ public static class FileVersions
     }
 
     private static IEnumerable<Change> UpdateService(
-        StateSnapshot state, Service service, TaskFile[] older, FileId next, DateTimeOffset now)
+        StateSnapshot state, Service service, SecretOrConfig[] older, FileId next, DateTimeOffset now)
     {
         // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
         return SpecReferences.FilesOf(service.Spec).Any(IsRotated)
@@ -64,14 +64,14 @@ public static class FileVersions
     public static IEnumerable<Change> Expired(
         StateSnapshot state, IEnumerable<FileId> released, IEnumerable<IStoreObject> deleted) => DeleteUnused(
         state,
-        released.Distinct().Select(id => Find(state, id)).OfType<TaskFile>().Where(file => file.IsReplaced)
+        released.Distinct().Select(id => Find(state, id)).OfType<SecretOrConfig>().Where(file => file.IsReplaced)
             .Where(file => Of(state, file).Skip(KeptVersions).Any(old => old.Id == file.Id)),
         deleted);
 
     private static IEnumerable<Change> DeleteUnused(
-        StateSnapshot state, IEnumerable<TaskFile> files, IEnumerable<IStoreObject> deleted)
+        StateSnapshot state, IEnumerable<SecretOrConfig> files, IEnumerable<IStoreObject> deleted)
     {
-        TaskFile[] old = [.. files];
+        SecretOrConfig[] old = [.. files];
         if (old.Length == 0)
             return [];
         var referenced = new InUse(state).RetainedFiles(deleted).ToHashSet();

@@ -7,8 +7,8 @@ namespace Orchestrator.Control.Secrets;
 public static class ServiceFiles
 {
     /// <summary>The services that reference the secret or config, from the store's secondary index (claims).</summary>
-    public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
-        state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
+    public static IEnumerable<Service> UsersOf(StateSnapshot state, SecretOrConfig file) =>
+        state.IndexEntries.StartingWith(IndexKey.OnFile(file.Id)).Select(entry => state.Services[entry.Value]);
 
     public static ServiceSpec MapReferences(ServiceSpec spec, Func<FileReference, FileReference> change) =>
         Replaced(spec, references => [.. references.Select(change)]);
@@ -25,9 +25,9 @@ public static class ServiceFiles
             }),
         };
 
-    public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) =>
+    public static IEnumerable<SecretOrConfig> Of(StateSnapshot state, ServiceSpec spec) =>
         Resolve(spec.Template.AllSecrets(), state.Secrets)
-            .Concat(Resolve(spec.Template.AllConfigs(), state.Configs)).OfType<TaskFile>();
+            .Concat(Resolve(spec.Template.AllConfigs(), state.Configs)).OfType<SecretOrConfig>();
 
     /// <summary>Both the ID and the name of each reference must match.</summary>
     /// <returns>a user-facing error that lists the missing ones; null if all exist</returns>
@@ -36,7 +36,7 @@ public static class ServiceFiles
         ?? ProblemOf("config", spec.Template.AllConfigs(), state.Configs);
 
     private static string? ProblemOf<T>(string kind, ImmutableArray<FileReference> named, SortedMap<T> table)
-        where T : TaskFile
+        where T : SecretOrConfig
     {
         if (named.IsEmpty)
             return null;
@@ -47,7 +47,7 @@ public static class ServiceFiles
             : $"{kind}{(missing.Length == 1 ? "" : "s")} not found: {string.Join(", ", missing)}";
     }
 
-    private static IEnumerable<TaskFile?> Resolve<T>(
-        ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile =>
+    private static IEnumerable<SecretOrConfig?> Resolve<T>(
+        ImmutableArray<FileReference> named, SortedMap<T> table) where T : SecretOrConfig =>
         named.Select(reference => table.GetValueOrDefault(reference.Id.Value));
 }

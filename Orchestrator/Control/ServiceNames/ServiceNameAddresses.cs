@@ -15,7 +15,7 @@ public static class ServiceNameAddresses
         growth = [];
         if (FreeAddress.TryFind(state, network, owner, out address))
             return true;
-        growth = NetworkGrowth.Of(state.Unscoped, [network]);
+        growth = NetworkGrowth.Of(state.AllNamespaces, [network]);
         return growth is [{ Value: SwarmNetwork grown }, ..] && FreeAddress.TryFind(state, grown, owner, out address);
     }
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Services;
 /// <summary>Explains why an update, drain or move cannot stop a task yet, as under a disruption budget. Pure.</summary>
 public sealed class BlockedStops(StateSnapshot state)
 {
-    private readonly AvailabilityGate _gateWithoutTime = new(state, default);
+    private readonly DisruptionCheck _budgetsWithoutTime = new(state, default);
     private readonly Dictionary<ServiceId, Rollout> _rollouts = [];
 
     /// <returns>why the task may not stop yet; null if it need not stop, or nothing blocks it</returns>
@@ -16,23 +16,23 @@ public sealed class BlockedStops(StateSnapshot state)
         if (task.Desired != TaskState.Running || state.Service(task.ServiceId) is not { } service)
             return null;
         var needsUpdate = service.UpdateStatus is { IsInProgress: true } && task.Revision != service.TemplateRevision;
-        var unmetConstraint = UnfitTasks.UnmetConstraint(state, task);
-        if (unmetConstraint is not null && UnfitTasks.IsKeptByBudget(state, task))
+        var unmetConstraint = TasksToEvict.UnmetConstraint(state, task);
+        if (unmetConstraint is not null && TasksToEvict.IsKeptByBudget(state, task))
             return $"{unmetConstraint}; the task stays, because no other node can run it and its service has a budget";
         var mustStop = needsUpdate || unmetConstraint is not null || task.Eviction is { IsGraceful: true };
-        return mustStop ? GateReasonOf(task, service) : null;
+        return mustStop ? BudgetReasonOf(task, service) : null;
     }
 
-    /// <summary>Queries the <see cref="AvailabilityGate"/>, which works like the Kubernetes eviction API.</summary>
-    private string? GateReasonOf(ServiceTask task, Service service)
+    /// <summary>Queries the <see cref="DisruptionCheck"/>, which works like the Kubernetes eviction API.</summary>
+    private string? BudgetReasonOf(ServiceTask task, Service service)
     {
-        var gate = GateOf(service);
+        var budgets = BudgetCheckOf(service);
         // A drain has the strictest rules. If they allow the stop, so do the rules of every other cause.
-        if (gate.ReasonToWait([task], StopCause.Drain) is not { } reason)
+        if (budgets.ReasonToWait([task], StopCause.Drain) is not { } reason)
             return null;
-        if (NodeFitness.IsDrained(state, task) && NodeFitness.IsProtectedFromDrain(state, task))
+        if (NodeEviction.IsDrained(state, task) && NodeEviction.IsProtectedFromDrain(state, task))
             return reason; // for example, a database member that has its data on the drained node
-        return CauseToStopNow(task, service) is { } cause ? gate.ReasonToWait([task], cause) : null;
+        return CauseToStopNow(task, service) is { } cause ? budgets.ReasonToWait([task], cause) : null;
     }
 
     /// <returns>why the task must stop now; null if it need not, or if its replacement starts first</returns>
@@ -40,9 +40,9 @@ public sealed class BlockedStops(StateSnapshot state)
     {
         if (task.PinnedNode is not null && GlobalTasks.ExclusionOf(state, task, service.Spec) is not null)
             return StopCause.Update; // the spec of a global service now excludes the task's node
-        var (progress, successors) = RolloutOf(service);
+        var (progress, replacements) = RolloutOf(service);
         var replacementLacksNode =
-            successors.TryGetValue(progress.SlotOf(task), out var next) && UpdateDeadlocks.IsUnschedulable(next);
+            replacements.TryGetValue(progress.SlotOf(task), out var next) && UpdateDeadlocks.IsUnschedulable(next);
         return progress.StopsFirst(task) || replacementLacksNode ? progress.CauseOf(task) : null;
     }
 
@@ -55,7 +55,7 @@ public sealed class BlockedStops(StateSnapshot state)
         var upToDate = new UpToDate(state, service);
         foreach (var task in state.TasksOf(service.Id).Values)
         {
-            if (task.Desired > TaskState.Complete || upToDate.Includes(task) || NodeFitness.IsNodeLost(state, task))
+            if (task.Desired > TaskState.Complete || upToDate.Includes(task) || NodeEviction.IsNodeLost(state, task))
                 continue;
             reason = task.Suspension?.Reason ?? ReasonOf(task);
             if (reason is null)
@@ -66,10 +66,10 @@ public sealed class BlockedStops(StateSnapshot state)
 
     /// <summary>Only the wait for another member of a database cluster has a timeout, so only its gate needs the time.
     /// A task is updated when that wait ends, so the latest update time serves as the clock.</summary>
-    private AvailabilityGate GateOf(Service service)
+    private DisruptionCheck BudgetCheckOf(Service service)
     {
         if (!DatabasePeers.IsCandidate(state, service))
-            return _gateWithoutTime;
+            return _budgetsWithoutTime;
         var metadata = state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta);
         return new(state, metadata.Max(meta => meta.UpdatedAt));
     }
@@ -81,8 +81,8 @@ public sealed class BlockedStops(StateSnapshot state)
         // This plan is never applied, so it gets a dummy time and a dummy ID generator.
         var plan = new TaskPlan(new(state, default, new(static _ => { })), service.Id);
         var progress = new UpdateProgress(plan, service);
-        return _rollouts[service.Id] = new(progress, progress.Successors());
+        return _rollouts[service.Id] = new(progress, progress.Replacements());
     }
 
-    private sealed record Rollout(UpdateProgress Progress, Dictionary<TaskSlot, ServiceTask> Successors);
+    private sealed record Rollout(UpdateProgress Progress, Dictionary<TaskSlot, ServiceTask> Replacements);
 }

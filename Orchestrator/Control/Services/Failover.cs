@@ -34,8 +34,8 @@ internal static class Failover
     }
 
     private static bool NeedsReplacing(TaskPlan plan, ServiceTask task) =>
-        task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsNodeLost(plan.State, task)
-        && NodeFitness.MustLeave(plan, task);
+        task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeEviction.IsNodeLost(plan.State, task)
+        && NodeEviction.MustLeave(plan, task);
 
     /// <summary>A volume's single writer takes over when it starts, because it may write before it is ready.</summary>
     private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
@@ -46,6 +46,6 @@ internal static class Failover
     private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }
-        && (!NodeFitness.IsDrained(plan.State, task) || NodeFitness.WaitsForBudget(plan, task)) // disruption budget
+        && (!NodeEviction.IsDrained(plan.State, task) || NodeEviction.WaitsForBudget(plan, task)) // disruption budget
         && !ServiceOptions.Exclusive.Of(plan.State.SpecOf(task));
 }

@@ -23,12 +23,12 @@ internal static class GlobalTasks
     /// <summary>Whether the run's task has finished on every eligible node, with any outcome.</summary>
     public static bool HasRunFinished(TaskPlan plan, ServiceId service, JobRun run)
     {
-        var spec = plan.State.Revision(service, run.Template)!.Spec;
+        var spec = plan.State.Revision(service, run.Revision)!.Spec;
         var finishedNodes = plan.Active.Where(task => task.Run == run.Number && Restarts.IsFinal(plan.State, task))
             .Select(task => task.PinnedNode)
             .Concat(plan.CompletedSlots.Where(done => done.Run == run.Number).Select(done => done.Node)).ToHashSet();
         var isRunning = plan.Active.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
-            && !NodeFitness.IsNodeLost(plan.State, task));
+            && !NodeEviction.IsNodeLost(plan.State, task));
         return !isRunning && finishedNodes.Count > 0
             && plan.State.Nodes.Values.All(node => finishedNodes.Contains(node.Id) || !IsEligible(node, spec));
     }
@@ -38,7 +38,7 @@ internal static class GlobalTasks
     public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var state = plan.State;
-        var spec = state.Revision(service.Id, progress.TemplateFor(null))!.Spec;
+        var spec = state.Revision(service.Id, progress.RevisionFor(null))!.Spec;
         var excluded = plan.Active.Where(task => ExclusionOf(state, task, spec) is not null).ToList();
         if (excluded.Count == 0)
             return;
@@ -49,11 +49,11 @@ internal static class GlobalTasks
         foreach (var task in excluded.OrderBy(task => task.Status.IsServing).ThenBy(task => task.Status.IsPrimary))
         {
             var reason = ExclusionOf(state, task, spec)!;
-            var hasDisruptionBudget = AvailabilityGate.HasBudget(state, task);
+            var hasDisruptionBudget = DisruptionCheck.HasBudget(state, task);
             if (hasDisruptionBudget && isAddingTask)
                 continue;
             // If the task's own spec allows the node, the update has excluded it. Otherwise the node has changed.
-            var isExcludedByUpdate = PlacementFit.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
+            var isExcludedByUpdate = NodeEligibility.Allows(state.Node(task.PinnedNode!.Value)!, state.SpecOf(task));
             var awaitsEligibleNode = hasDisruptionBudget && !hasEligibleNode;
             if (isExcludedByUpdate && stopsLeft > 0 && plan.TryEvict(task, StopCause.Update, reason))
                 stopsLeft--;
@@ -89,17 +89,17 @@ internal static class GlobalTasks
         if (!isReplacingTasks || state.Revision(service.Id, oldRevision)?.Spec is not { } oldSpec)
             return null;
         var excluded = state.Nodes.Values.FirstOrDefault(
-            node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.RejectionOf(node, oldSpec) is null);
+            node => !NodeEligibility.Allows(node, service.Spec) && NodeEligibility.RejectionOf(node, oldSpec) is null);
         return excluded is null || HasEligibleNode(state, service.Id, service.Spec)
             ? null
-            : $"no available node meets the new constraints: {PlacementFit.RejectionOf(excluded, service.Spec)}";
+            : $"no available node meets the new constraints: {NodeEligibility.RejectionOf(excluded, service.Spec)}";
     }
 
     /// <returns>why <see cref="StopExcluded"/> has to stop the task; null for all other tasks</returns>
     public static string? ExclusionOf(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
         task is { Run: 0, Status.State: TaskState.Running, PinnedNode: { } nodeId }
         && state.Node(nodeId) is { Spec.Availability: not Availability.Drain } node
-            ? PlacementFit.RejectionOf(node, spec)
+            ? NodeEligibility.RejectionOf(node, spec)
             : null;
 
     /// <summary>Whether any node suits the spec. A paused or full node counts if it runs the service's task.</summary>
@@ -109,7 +109,7 @@ internal static class GlobalTasks
             .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running })
             .Select(task => task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Any(node => (node.IsSchedulable || (node.IsReady && running.Contains(node.Id)))
-            && PlacementFit.RejectionOf(node, spec) is null);
+            && NodeEligibility.RejectionOf(node, spec) is null);
     }
 
     /// <summary>Stops tasks on removed, drained or unsuitable nodes, unless StopExcluded handles them.</summary>
@@ -125,11 +125,11 @@ internal static class GlobalTasks
                 continue;
             }
             if (task.Desired > TaskState.Complete || Restarts.IsFinal(plan.State, task)
-                || PlacementFit.RejectionOf(node, spec) is not { } reason)
+                || NodeEligibility.RejectionOf(node, spec) is not { } reason)
                 continue;
             var isDrained = node.Spec.Availability == Availability.Drain;
             // On a drained node, the task stops after the tasks that may need it, and within its disruption budget.
-            if (isDrained && !NodeFitness.LeavesLast(plan.State, task) && !NodeFitness.WaitsForBudget(plan, task))
+            if (isDrained && !NodeEviction.LeavesLast(plan.State, task) && !NodeEviction.WaitsForBudget(plan, task))
                 plan.TryEvict(task, StopCause.ForcedDrain, reason);
             else if (!isDrained && ExclusionOf(plan.State, task, spec) is null)
                 plan.TryEvict(task, StopCause.Constraints, reason);
@@ -147,5 +147,5 @@ internal static class GlobalTasks
     }
 
     private static bool IsEligible(Node node, ServiceSpec spec) =>
-        node.IsSchedulable && PlacementFit.RejectionOf(node, spec) is null;
+        node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null;
 }

@@ -23,7 +23,7 @@ internal sealed class LocalHandovers(TaskPlan plan)
         if (task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id }) // only jobs have a run number
             return null;
         var isSupported = state.Format >= Formats.DataSafety && state.Node(id) is { IsDown: false } node
-            && node.Description.Abilities.HasFlag(AgentAbilities.DataSafety); // version 0.4 or later
+            && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety); // version 0.4 or later
         if (!isSupported || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
             return null;
         var others = Unfinished[task.SlotKey].Where(other => other.Id != task.Id).ToArray();

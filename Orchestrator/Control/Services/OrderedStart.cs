@@ -17,7 +17,7 @@ public static class OrderedStart
     /// <summary>The lowest slot that is not ready; <see cref="int.MaxValue"/> if all are.</summary>
     public static int FirstUnreadySlot(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         tasks.GroupBy(task => task.Slot)
-            .Where(slot => !slot.Any(task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task)))
+            .Where(slot => !slot.Any(task => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task)))
             .Select(slot => slot.Key).DefaultIfEmpty(int.MaxValue).Min();
 
     /// <returns>null if the task does not wait for a lower slot</returns>

@@ -13,7 +13,7 @@ internal static class Removal
         var lastRevision = plan.State.RevisionsOf(service).LastOrDefault();
         var awaitsDependents = lastRevision is not null && RemovalOrder.MustWait(plan.State, lastRevision, plan.Now);
         if (awaitsDependents)
-            plan.WakeAt(plan.Now + DependentsPoll);
+            plan.RequeueAt(plan.Now + DependentsPoll);
         foreach (var task in plan.Tasks.Where(task => !awaitsDependents || !RemovalOrder.MayKeepRunning(task)))
             plan.TryStop(task, StopCause.Removal, TaskState.Remove);
         Reaper.Apply(plan, historyLimit: 0); // deletes the tasks that have ended
@@ -32,7 +32,7 @@ internal static class Removal
             [
                 .. decision.Changes,
                 .. Revisions.Delete(plan.State, [.. plan.State.RevisionsOf(service)]),
-                .. plan.State.ServiceHooks.Values.Where(hook => hook.ServiceId == service).Select(Change.Delete),
+                .. plan.State.DeployWebhooks.Values.Where(webhook => webhook.ServiceId == service).Select(Change.Delete),
             ],
         };
     }

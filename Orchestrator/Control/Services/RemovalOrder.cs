@@ -86,7 +86,7 @@ public static class RemovalOrder
         return state.TasksOf(dependent.ServiceId).Values.Any(task => IsRunningOnLiveNode(task) && !IsHung(task));
 
         bool IsRunningOnLiveNode(ServiceTask task) =>
-            task.Status.State is TaskState.Starting or TaskState.Running && !NodeFitness.IsNodeLost(state, task);
+            task.Status.State is TaskState.Starting or TaskState.Running && !NodeEviction.IsNodeLost(state, task);
 
         bool IsHung(ServiceTask task) =>
             task.Desired > TaskState.Complete && now - task.Meta.UpdatedAt - StopMargin >= grace;

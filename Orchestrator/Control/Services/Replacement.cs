@@ -10,16 +10,16 @@ internal static class Replacement
 {
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
-        var successors = progress.Successors();
+        var replacements = progress.Replacements();
         foreach (var task in plan.Active)
         {
-            var hasSuccessor = progress.MustBeReplaced(task)
-                && successors.TryGetValue(progress.SlotOf(task), out var next)
+            var hasReplacement = progress.MustBeReplaced(task)
+                && replacements.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.RestartsDuringRetry(task, next);
             if (task.Status.State.IsTerminal())
             {
-                if (hasSuccessor)
-                    plan.Retire(task);
+                if (hasReplacement)
+                    plan.MarkShutdown(task);
                 else
                     ReplaceEnded(plan, progress, task);
             }
@@ -29,10 +29,10 @@ internal static class Replacement
                 if (plan.TryStop(task, StopCause.Update))
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now) with { NotBefore = plan.Now });
             }
-            else if (NodeFitness.MustLeave(plan, task))
+            else if (NodeEviction.MustLeave(plan, task))
             {
-                var cause = NodeFitness.IsNodeLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
-                if (plan.TryStop(task, cause) && !hasSuccessor)
+                var cause = NodeEviction.IsNodeLost(plan.State, task) ? StopCause.NodeLost : StopCause.ForcedDrain;
+                if (plan.TryStop(task, cause) && !hasReplacement)
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now));
             }
             else if (task.Eviction is { IsGraceful: false }) // does not wait for a successor
@@ -52,11 +52,11 @@ internal static class Replacement
     private static void Restart(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
         // A different template did not cause this failure, so it skips the restart delay.
-        if (NodeFitness.MustLeave(plan, task) || progress.TemplateFor(task) != task.Revision)
+        if (NodeEviction.MustLeave(plan, task) || progress.RevisionFor(task) != task.Revision)
             Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
             // A replacement would be prepared and rejected immediately, so its creation is delayed instead.
-            plan.WakeAt(restart.NotBefore);
+            plan.RequeueAt(restart.NotBefore);
         else
             Replace(plan, progress, task, restart);
     }
@@ -84,11 +84,11 @@ internal static class Replacement
 
     private static void Replace(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
-        plan.Retire(task);
+        plan.MarkShutdown(task);
         CreateFor(plan, progress, task, restart);
     }
 
     internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
         plan.Create(
-            task.SlotKey, progress.TemplateFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });
+            task.SlotKey, progress.RevisionFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });
 }

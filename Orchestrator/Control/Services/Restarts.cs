@@ -25,7 +25,7 @@ public static class Restarts
     /// <summary>The desired state to display. It is Shutdown for a task that will not be restarted, unless it is a
     /// completed job task. Such a task keeps its slot and its stored desired state.</summary>
     public static TaskState DesiredOf(StateSnapshot state, ServiceTask task) =>
-        task.Status.State != task.Goal && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
+        task.Status.State != task.TargetState && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
 
     /// <returns>null if the policy allows no restart</returns>
     public static RestartRecord? Next(ServiceTask ended, RestartPolicy? policy)
@@ -39,7 +39,7 @@ public static class Restarts
             return null;
         // Uses the managers' clock, because a node's clock may be wrong by any amount.
         var end = ended.Meta.UpdatedAt;
-        if (!TaskEnds.CountsAsFailure(ended))
+        if (!TaskExits.CountsAsFailure(ended))
             return AfterInterruption(ended, end);
         var attempts = AttemptsInWindow(ended, policy, end);
         if (policy?.MaxAttempts is { } max and > 0 && (ulong)attempts.Length >= max)

@@ -76,7 +76,7 @@ public static class Revisions
         });
         yield return Change.Create(revision);
         if (equivalent is not null)
-            yield return Change.Require(equivalent);
+            yield return Change.Precondition(equivalent);
         foreach (var requirement in RequireReferences(state, next.Spec))
             yield return requirement;
     }
@@ -120,7 +120,7 @@ public static class Revisions
         var used = context.State.TasksOf(service.Id).Values.Select(task => task.Revision)
             .Concat([service.Revision, service.TemplateRevision, service.PreviousRevision ?? 0])
             .Append(service.UpdateStatus?.From ?? 0)
-            .Concat(service.Job?.Runs.Select(run => run.Template) ?? [])
+            .Concat(service.Job?.Runs.Select(run => run.Revision) ?? [])
             .ToHashSet();
         var unused = stored.SkipLast(MinKeptRevisions).Where(revision => !used.Contains(revision.Number));
         return Delete(context.State, [.. unused]);
@@ -140,7 +140,7 @@ public static class Revisions
             || state.Revision(service.Id, number) is not { } before)
             return [];
         var spec = DomainRollback.Adjust(state, before, WithTaskSettings(before.Spec, service.Spec));
-        var wanted = service with
+        var desired = service with
         {
             Meta = service.Meta.Touched(now),
             Spec = spec,
@@ -150,7 +150,7 @@ public static class Revisions
             RegistryAuth = RegistryAuthFor(spec, service),
             UpdateStatus = InitialStatus(state, service, number, UpdateState.RollbackStarted, message, now, reason),
         };
-        if (!ServiceAllocator.TryAllocate(state, wanted, out var allocated, out _))
+        if (!ServiceAllocator.TryAllocate(state, desired, out var allocated, out _))
             return [];
         return
         [
@@ -159,8 +159,8 @@ public static class Revisions
             {
                 ServiceId = service.Id, Meta = ObjectMeta.New(now), Number = allocated.Revision, Spec = spec,
             }),
-            .. state.NetworksOf(spec).Select(Change.Require),
-            .. ServiceFiles.Of(state, spec).Select(Change.Require),
+            .. state.NetworksOf(spec).Select(Change.Precondition),
+            .. ServiceFiles.Of(state, spec).Select(Change.Precondition),
         ];
     }
 
@@ -265,10 +265,10 @@ public static class Revisions
     {
         foreach (var attachment in spec.Template.Networks)
             if (state.Network(NetworkId.From(attachment.Network)) is { } network)
-                yield return Change.Require(network);
+                yield return Change.Precondition(network);
         if (spec.Template.UsesFiles())
             foreach (var file in ServiceFiles.Of(state, spec))
-                yield return Change.Require(file);
+                yield return Change.Precondition(file);
     }
 
     /// <summary>Selects the credentials for the spec's registries. Prefers the newest, as older ones expire.</summary>

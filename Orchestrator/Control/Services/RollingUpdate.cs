@@ -27,19 +27,19 @@ internal static class RollingUpdate
         var slots = TaskReplacement.Classify(plan, progress);
         if (slots.Length == 0)
             return;
-        var allowance = UpdateAllowance.Of(plan, progress, slots);
+        var budget = UpdateBudget.Of(plan, progress, slots);
         var replacedSlots = new HashSet<TaskSlot>();
-        var futureGate = new Lazy<AvailabilityGate>(() => GateAfterHandovers(plan, progress, slots));
+        var futureBudgets = new Lazy<DisruptionCheck>(() => BudgetsAfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
         {
-            var needsSuccessor = slot.Phase
-                is ReplacementPhase.Idle or ReplacementPhase.NeedsRepair or ReplacementPhase.NeedsSuccessor;
-            if (!needsSuccessor)
+            var needsNewTask = slot.Phase
+                is ReplacementPhase.Idle or ReplacementPhase.NeedsRepair or ReplacementPhase.NeedsNewTask;
+            if (!needsNewTask)
                 AdvanceReplacement(plan, progress, slot, replacedSlots);
-            else if (!replacedSlots.Contains(slot.Key) && allowance.Allows(slot) && WouldAdmitStop(slot))
+            else if (!replacedSlots.Contains(slot.Key) && budget.Allows(slot) && WouldAdmitStop(slot))
             {
-                CreateSuccessor(plan, progress, slot, replacedSlots);
-                allowance = allowance.After(slot, progress);
+                CreateReplacement(plan, progress, slot, replacedSlots);
+                budget = budget.After(slot, progress);
                 if (slot.Phase == ReplacementPhase.Idle) // not running, so stopping it costs no availability
                     plan.TryStop(slot.Old, slot.Cause);
             }
@@ -47,7 +47,7 @@ internal static class RollingUpdate
 
         // No successor is created if the gate would reject the old task's stop, since it would only be removed again.
         bool WouldAdmitStop(TaskReplacement slot) =>
-            !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureGate.Value);
+            !progress.StopsFirst(slot.Old) || plan.TryAdmitStop(slot.Old, slot.Cause, futureBudgets.Value);
     }
 
     /// <summary>Advances a slot whose next step does not count against the update's parallelism.</summary>
@@ -58,15 +58,15 @@ internal static class RollingUpdate
         {
             case ReplacementPhase.Stranded: // no other node can run the task, so its stop awaits no successor
                 if (!TryStopStranded(plan, slot))
-                    RemoveUnstarted(plan, slot.Successor);
-                else if (slot.Successor is null && !replacedSlots.Contains(slot.Key))
-                    CreateSuccessor(plan, progress, slot, replacedSlots);
+                    RemoveUnstarted(plan, slot.Replacement);
+                else if (slot.Replacement is null && !replacedSlots.Contains(slot.Key))
+                    CreateReplacement(plan, progress, slot, replacedSlots);
                 break;
             case ReplacementPhase.AwaitsStandbys: // a database's primary is replaced last
-                RemoveUnstarted(plan, slot.Successor);
+                RemoveUnstarted(plan, slot.Replacement);
                 break;
-            case ReplacementPhase.BlocksSuccessor: // the old task has ports or reservations that the successor needs
-                StopForSuccessor(plan, progress, slot);
+            case ReplacementPhase.BlocksReplacement: // the old task has ports or reservations that the successor needs
+                StopForReplacement(plan, progress, slot);
                 break;
             case ReplacementPhase.HandsOver:
                 HandOver(plan, progress, slot);
@@ -74,13 +74,13 @@ internal static class RollingUpdate
         }
     }
 
-    private static void CreateSuccessor(
+    private static void CreateReplacement(
         TaskPlan plan, UpdateProgress progress, TaskReplacement slot, HashSet<TaskSlot> replacedSlots)
     {
         var restartRecord = slot.Cause == StopCause.Update
             ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
             : Replacement.RecordWithoutFailure(slot.Old, plan.Now);
-        plan.Create(slot.Old.SlotKey, progress.TemplateOfSuccessor(slot.Old), restartRecord);
+        plan.Create(slot.Old.SlotKey, progress.RevisionOfReplacement(slot.Old), restartRecord);
         replacedSlots.Add(slot.Key);
     }
 
@@ -106,102 +106,102 @@ internal static class RollingUpdate
             if (isSlotBlocked || plan.WaitReason is not null || awaitsLowerSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
-                plan.WakeAt(restart.NotBefore);
+                plan.RequeueAt(restart.NotBefore);
             else if (!progress.IsSingleWriter(task)
                 || !(writerGate ??= new(plan.State, plan.Tasks)).Blocks(task, predecessor))
                 plan.AllowStart(task, predecessor);
             else if (task.Status.State == TaskState.Ready)
-                plan.WakeAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
+                plan.RequeueAt(plan.Now + PredecessorPoll); // an earlier task may still write to its volume
         }
     }
 
     /// <summary>A disruption budget of 0 keeps a task with local data during a drain, but not in an update.</summary>
     private static bool TryStopStranded(TaskPlan plan, TaskReplacement slot) => slot.IsDrainedWithData(plan)
-        ? !NodeFitness.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
+        ? !NodeEviction.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
         : TryStop(plan, slot);
 
     /// <summary>A stop for an unmet constraint stores its reason in the task. Other causes already have one.</summary>
     private static bool TryStop(TaskPlan plan, TaskReplacement slot) => slot.Cause == StopCause.Constraints
-        ? plan.TryEvict(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
+        ? plan.TryEvict(slot.Old, slot.Cause, TasksToEvict.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
 
     /// <summary>Stops the old task as soon as the update order and the successor's state allow it.</summary>
     private static void HandOver(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
-        var (old, successor) = (slot.Old, slot.Successor!);
+        var (old, replacement) = (slot.Old, slot.Replacement!);
         // The old task keeps serving beside a canary, and beside a successor that may still fail.
-        if (progress.StaysBesideCanary(old) || progress.AwaitsStability(old, successor))
+        if (progress.StaysBesideCanary(old) || progress.AwaitsStability(old, replacement))
             return;
-        var hasTakenOver = successor.Status.CurrentState is TaskState.Running or TaskState.Complete;
+        var hasTakenOver = replacement.Status.CurrentState is TaskState.Running or TaskState.Complete;
         var isMove = slot.Cause is StopCause.Rebalancing or StopCause.Drain;
         if (hasTakenOver || MayStopFirst(plan, progress, slot))
-            StopForSuccessor(plan, progress, slot);
-        else if (isMove && !NodeFitness.IsDrained(plan.State, old)) // a move off a drained node is never cancelled
-            CancelMoveIfStuck(plan, old, successor);
+            StopForReplacement(plan, progress, slot);
+        else if (isMove && !NodeEviction.IsDrained(plan.State, old)) // a move off a drained node is never cancelled
+            CancelMoveIfStuck(plan, old, replacement);
     }
 
     /// <summary>The order is stop-first, and the successor can start as soon as the old task has stopped.</summary>
     private static bool MayStopFirst(TaskPlan plan, UpdateProgress progress, TaskReplacement slot) =>
-        progress.StopsFirst(slot.Old) && plan.WaitReason is null && IsPrepared(slot.Successor!)
+        progress.StopsFirst(slot.Old) && plan.WaitReason is null && IsPrepared(slot.Replacement!)
         && !AwaitsOtherWriter(plan, progress, slot);
 
     /// <summary>The old task stays while a removed service's task still writes to the successor's volume.</summary>
     private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
-        if (!progress.IsSingleWriter(slot.Successor!) || !slot.Old.Status.IsServing)
+        if (!progress.IsSingleWriter(slot.Replacement!) || !slot.Old.Status.IsServing)
             return false;
-        var gate = new WriterGate(plan.State, plan.Tasks.RemoveAll(task => task.Id == slot.Old.Id));
-        var writer = gate.PredecessorOf(slot.Successor!);
+        var check = new WriterGate(plan.State, plan.Tasks.RemoveAll(task => task.Id == slot.Old.Id));
+        var writer = check.PredecessorOf(slot.Replacement!);
         if (writer is null || writer.ServiceId == slot.Old.ServiceId)
             return false;
-        plan.WakeAt(plan.Now + PredecessorPoll);
+        plan.RequeueAt(plan.Now + PredecessorPoll);
         return true;
     }
 
-    private static void StopForSuccessor(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
+    private static void StopForReplacement(TaskPlan plan, UpdateProgress progress, TaskReplacement slot)
     {
         if (!TryStop(plan, slot) && progress.StopsFirst(slot.Old))
-            RemoveUnstarted(plan, slot.Successor);
+            RemoveUnstarted(plan, slot.Replacement);
     }
 
     /// <summary>Removes a successor that has not started while the old task may not stop. If it waited, it would miss
     /// the update deadline, and use up the parallelism that is needed to replace unready tasks.</summary>
-    private static void RemoveUnstarted(TaskPlan plan, ServiceTask? successor)
+    private static void RemoveUnstarted(TaskPlan plan, ServiceTask? replacement)
     {
-        if (successor is { Desired: TaskState.Ready })
-            plan.TryStop(successor, StopCause.Duplicate, TaskState.Remove);
+        if (replacement is { Desired: TaskState.Ready })
+            plan.TryStop(replacement, StopCause.Duplicate, TaskState.Remove);
     }
 
     /// <summary>The availability gate as it will be once the successors being prepared have taken over.</summary>
-    private static AvailabilityGate GateAfterHandovers(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
+    private static DisruptionCheck BudgetsAfterHandovers(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
     {
-        var gate = plan.NewGate();
-        gate.CountAsStopped(
+        var check = plan.NewBudgetCheck();
+        check.CountAsStopped(
             from slot in slots
-            where slot.Successor is { } next && progress.StopsFirst(slot.Old) && progress.FailureAt(next) is null
+            where slot.Replacement is { } next && progress.StopsFirst(slot.Old) && progress.FailureAt(next) is null
             select slot.Old);
-        return gate;
+        return check;
     }
 
     /// <summary>Cancels a move whose new task has ended or finds no node, so that other slots can proceed.</summary>
-    private static void CancelMoveIfStuck(TaskPlan plan, ServiceTask old, ServiceTask successor)
+    private static void CancelMoveIfStuck(TaskPlan plan, ServiceTask old, ServiceTask replacement)
     {
-        var giveUpAt = successor.Meta.CreatedAt + PlacementTimeout;
-        if (successor.Status.State.IsTerminal() || (successor.NodeId is null && plan.IsDue(giveUpAt)))
+        var giveUpAt = replacement.Meta.CreatedAt + PlacementTimeout;
+        if (replacement.Status.State.IsTerminal() || (replacement.NodeId is null && plan.IsDue(giveUpAt)))
         {
             plan.CancelMove(old, until: plan.Now + MoveCooldown);
-            plan.TryStop(successor, StopCause.Duplicate);
+            plan.TryStop(replacement, StopCause.Duplicate);
         }
     }
 
-    private static bool IsPrepared(ServiceTask successor) =>
-        successor.Status.State is >= TaskState.Ready and <= TaskState.Running;
+    private static bool IsPrepared(ServiceTask replacement) =>
+        replacement.Status.State is >= TaskState.Ready and <= TaskState.Running;
 
     /// <summary>The task should stop but has not. A lost node's task counts only if it must never run twice.</summary>
     public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete
         && task.Status.State is >= TaskState.Assigned and <= TaskState.Running
-        && (!NodeFitness.IsNodeLost(state, task) || NodeFitness.MayStillRun(state, task));
+        && (!NodeEviction.IsNodeLost(state, task) || NodeEviction.MayStillRun(state, task));
 
     /// <summary>The update order is stop-first, so the task will stop once its successor is prepared.</summary>
     /// <remarks>False for an unstarted task that is alone in its slot, as after a restart during a canary update. That

@@ -38,7 +38,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
             var started = task.RunningSince ?? task.Meta.CreatedAt;
             return started > updateStart ? started : updateStart;
         }
-        return TaskEnds.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
+        return TaskExits.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
     }
 
     /// <summary>The task is neither ready nor suspended, and has no restarts left or is past the deadline.</summary>

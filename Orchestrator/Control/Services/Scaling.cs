@@ -21,7 +21,7 @@ internal static class Scaling
             return;
         var slots = plan.Active.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
-            Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
+            Grow(plan, progress.RevisionFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MaxNewTasks));
         else if (plan.IsOrdered) // like a StatefulSet
             ShrinkInOrder(plan, slots, replicas);
         else if (NeedsContiguousSlots(plan, service))
@@ -71,7 +71,7 @@ internal static class Scaling
     private static void KeepOne(TaskPlan plan, UpdateProgress progress, IEnumerable<ServiceTask> slot)
     {
         var best = slot
-            .OrderByDescending(task => task.Status.State == task.Goal) // Running, or Complete for a job
+            .OrderByDescending(task => task.Status.State == task.TargetState) // Running, or Complete for a job
             .ThenByDescending(task => task.Status.State == TaskState.Running)
             .ThenByDescending(task => task.Status.IsServing)
             .ThenByDescending(progress.IsKnownGood) // has the spec from before an unfinished update
@@ -80,7 +80,7 @@ internal static class Scaling
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal);
         foreach (var duplicate in best.Skip(1))
             if (duplicate.Status.State.IsTerminal())
-                plan.Retire(duplicate);
+                plan.MarkShutdown(duplicate);
             else
                 plan.TryStop(duplicate, StopCause.Duplicate, TaskState.Remove);
     }
@@ -109,9 +109,9 @@ internal static class Scaling
             && Primaries.Of(plan.State, task.ServiceId)?.Id == task.Id);
         if (primary is null || plan.State.ReplicasOf(plan.State.Service(primary.ServiceId)!) == 0)
             return null;
-        var hasSuccessor = plan.Active.Any(task =>
-            !slots.Contains(task.Slot) && task.Status.IsServing && !NodeFitness.IsNodeLost(plan.State, task));
-        return slots.Count > 1 || IsRemoving(plan) || !hasSuccessor ? primary : null;
+        var hasReplacement = plan.Active.Any(task =>
+            !slots.Contains(task.Slot) && task.Status.IsServing && !NodeEviction.IsNodeLost(plan.State, task));
+        return slots.Count > 1 || IsRemoving(plan) || !hasReplacement ? primary : null;
     }
 
     /// <summary>

@@ -67,18 +67,18 @@ public sealed class ServiceController : IController
         // Ignores the grant (allocated resources), addresses and restart record, which are fixed once assigned.
         && task == old with
         {
-            Meta = task.Meta, Status = task.Status, Grant = task.Grant, Addresses = task.Addresses,
+            Meta = task.Meta, Status = task.Status, Allocation = task.Allocation, Addresses = task.Addresses,
             Restart = task.Restart,
         };
 
     /// <summary>If the task ended on a draining node, returns the global services, whose tasks stop last.</summary>
     private IReadOnlyCollection<string> GlobalsToDrain(string key, StateSnapshot now, StateSnapshot before)
     {
-        if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
+        if (_index.Global.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
             return [];
         // A task that had to stay for its volume counts too: it ends before the volume has left the node.
         return (task ?? before.Tasks[key]).NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain
-            ? _index.PerNode
+            ? _index.Global
             : [];
     }
 
@@ -92,10 +92,10 @@ public sealed class ServiceController : IController
         var hasChanged = node is null || old is null
             || node.Status.State != old.Status.State || node.Status.IsFenced != old.Status.IsFenced
             || node.Spec.Availability != old.Spec.Availability;
-        if (!hasChanged && !SchedulingEvents.MayChangeFit(node!, old!))
+        if (!hasChanged && !SchedulingEvents.AffectsEligibility(node!, old!))
             return [];
         var servicesOnNode = now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct();
         return servicesOnNode.SelectMany(service => DependentsOf(service, now, before).Prepend(service.Value))
-            .Concat(_index.PerNode).Distinct(StringComparer.Ordinal);
+            .Concat(_index.Global).Distinct(StringComparer.Ordinal);
     }
 }

@@ -6,13 +6,13 @@ namespace Orchestrator.Control.Services;
 /// <summary>Indexes the services that changes to other objects affect. Updated incrementally.</summary>
 internal sealed class ServiceIndex
 {
-    private readonly HashSet<string> _perNode = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _global = new(StringComparer.Ordinal);
 
     /// <summary>Keyed by the awaited service's name or ID, as written in the label.</summary>
     private readonly Dictionary<string, HashSet<string>> _dependents = new(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Global services and global jobs.</summary>
-    public IReadOnlyCollection<string> PerNode => _perNode;
+    public IReadOnlyCollection<string> Global => _global;
 
     /// <summary>The services that name this one as a dependency, as with Compose's <c>depends_on</c>.</summary>
     public IEnumerable<string> DependentsOf(Service? service)
@@ -33,7 +33,7 @@ internal sealed class ServiceIndex
             }
             return;
         }
-        _perNode.Clear();
+        _global.Clear();
         _dependents.Clear();
         foreach (var service in change.Snapshot.Services.Values)
             Add(service);
@@ -43,8 +43,8 @@ internal sealed class ServiceIndex
     {
         if (service is null)
             return;
-        if (service.Spec.Mode.IsPerNode)
-            _perNode.Add(service.Key);
+        if (service.Spec.Mode.IsGlobal)
+            _global.Add(service.Key);
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {
             if (!_dependents.TryGetValue(dependency.Service, out var waiting))
@@ -57,7 +57,7 @@ internal sealed class ServiceIndex
     {
         if (service is null)
             return;
-        _perNode.Remove(service.Key);
+        _global.Remove(service.Key);
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
             if (_dependents.TryGetValue(dependency.Service, out var waiting) && waiting.Remove(service.Key)
                 && waiting.Count == 0)

@@ -32,7 +32,7 @@ public static class ServiceReconciler
         if (!serviceChanges.IsEmpty)
             return new Decision(serviceChanges, null);
         if (OneShots.AwaitedBy(context.State, service) is not null) // the update waits for a job or migration
-            plan.WakeAt(plan.Now + OneShots.PollInterval);
+            plan.RequeueAt(plan.Now + OneShots.PollInterval);
         ReconcileTasks(plan, service, progress);
         Reaper.Apply(plan, history); // deletes removed tasks, and history beyond the limit
         var decision = plan.ToDecision();
@@ -41,8 +41,8 @@ public static class ServiceReconciler
             return progress.CompletionChange() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
         // A concurrent change to the service or its autoscaled count must reject these changes.
         Change[] preconditions = context.State.AutoscalerOf(id) is { } count
-            ? [Change.Require(service), Change.Require(count)]
-            : [Change.Require(service)];
+            ? [Change.Precondition(service), Change.Precondition(count)]
+            : [Change.Precondition(service)];
         ImmutableArray<Change> changes =
         [
             .. preconditions, .. plan.Preconditions(), .. decision.Changes, .. Revisions.PruneHistory(context, service),
@@ -63,7 +63,7 @@ public static class ServiceReconciler
                 break;
             case ModeKind.Global:
                 Scaling.StopDuplicates(plan, progress);
-                GlobalTasks.Apply(plan, service.Id, run: 0, progress.TemplateFor(null));
+                GlobalTasks.Apply(plan, service.Id, run: 0, progress.RevisionFor(null));
                 Replacement.Apply(plan, progress);
                 break;
             case ModeKind.ReplicatedJob or ModeKind.GlobalJob:

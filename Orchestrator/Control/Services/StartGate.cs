@@ -56,7 +56,7 @@ public static class StartGate
     {
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
             || state.TasksOf(service.Id).Values.Any(
-                task => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task)))
+                task => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task)))
             return null;
         foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {
@@ -78,7 +78,7 @@ public static class StartGate
             return false;
         if (task.Status.State.IsTerminal())
             return !Restarts.IsFinal(state, task);
-        return !NodeFitness.IsNodeLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
+        return !NodeEviction.IsNodeLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
     }
 
     /// <summary>Always false for jobs and migrations, which wait for their dependencies before every run. A running
@@ -102,7 +102,7 @@ public static class StartGate
     private static bool HasRolloutBegun(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;
-        if (service.Spec.Mode.IsPerNode ? !tasks.Any() : state.ReplicasOf(service) == 0)
+        if (service.Spec.Mode.IsGlobal ? !tasks.Any() : state.ReplicasOf(service) == 0)
             return true;
         var upToDate = new UpToDate(state, service);
         return tasks.Any(task => upToDate.Includes(task) && HasStartedContainer(task));
@@ -127,7 +127,7 @@ public static class StartGate
     private static IEnumerable<ServiceTask> ReliableTasks(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
-            && (task.Status.State.IsTerminal() || !NodeFitness.IsNodeLost(state, task)));
+            && (task.Status.State.IsTerminal() || !NodeEviction.IsNodeLost(state, task)));
         // A migration must not start against a database that is about to stop.
         var isUpdating = service.UpdateStatus is { IsInProgress: true } && !UpdateGate.IsBlocked(state, service);
         return isUpdating ? tasks.Where(new UpToDate(state, service).Includes) : tasks;

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Services;
 
 /// <summary>A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier
 /// ones. A prepared task has the desired state Ready: it is set up, but not started. As in Swarm, states are ordered,
-/// and desired states above Complete mean "stop". An <see cref="AvailabilityGate"/> checks each stop against the
+/// and desired states above Complete mean "stop". An <see cref="DisruptionCheck"/> checks each stop against the
 /// disruption budgets.</summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
@@ -24,8 +24,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private ImmutableArray<ServiceTask>? _snapshot;
     private ImmutableArray<ServiceTask>? _active;
     private HashSet<TaskSlot>? _completedSlots;
-    private DateTimeOffset? _wakeAt;
-    private AvailabilityGate? _gate;
+    private DateTimeOffset? _requeueAt;
+    private DisruptionCheck? _budgets;
 
     private string? _waitReason;
     private bool _isWaitKnown;
@@ -80,20 +80,20 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 
     /// <summary>The tasks that must be unchanged at commit time for the admitted stops to be safe.</summary>
     public IEnumerable<Change> Preconditions() =>
-        _gate?.Preconditions().Where(condition => !_changedKeys.Contains(condition.Key)) ?? [];
+        _budgets?.Preconditions().Where(condition => !_changedKeys.Contains(condition.Key)) ?? [];
 
-    public AvailabilityGate NewGate()
+    public DisruptionCheck NewBudgetCheck()
     {
-        var gate = new AvailabilityGate(State, Now);
-        gate.CountAsStopped(_changedKeys.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
+        var budgets = new DisruptionCheck(State, Now);
+        budgets.CountAsStopped(_changedKeys.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
             .Where(task => task.Desired > TaskState.Complete));
-        return gate;
+        return budgets;
     }
 
     /// <summary>Whether the task may be stopped now. If so, the gate counts it as stopped in later checks.</summary>
-    /// <param name="gate">null for the plan's own gate, whose preconditions are added to the transaction</param>
-    public bool TryAdmitStop(ServiceTask task, StopCause cause, AvailabilityGate? gate = null) =>
-        PermitFor([task], cause, gate) is not null;
+    /// <param name="budgets">null for the plan's own gate, whose preconditions are added to the transaction</param>
+    public bool TryAdmitStop(ServiceTask task, StopCause cause, DisruptionCheck? budgets = null) =>
+        PermitFor([task], cause, budgets) is not null;
 
     /// <summary>Stops all of the tasks, or none if the rules of the cause do not allow it now.</summary>
     /// <param name="desired">Shutdown, or Remove to delete them afterwards</param>
@@ -119,12 +119,12 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             return TryStop(task, StopCause.Exited);
         if (PermitFor([task], cause) is not { } permit)
             return false;
-        Put(StopPermit.Retire(permit.Evict(current, reason)));
+        Put(StopPermit.MarkShutdown(permit.Evict(current, reason)));
         return true;
     }
 
-    /// <inheritdoc cref="StopPermit.Retire"/>
-    public void Retire(ServiceTask task) => PutIfChanged(StopPermit.Retire(_tasks[task.Key]));
+    /// <inheritdoc cref="StopPermit.MarkShutdown"/>
+    public void MarkShutdown(ServiceTask task) => PutIfChanged(StopPermit.MarkShutdown(_tasks[task.Key]));
 
     /// <summary>Allows a prepared task to start.</summary>
     /// <param name="after">the task that must exit before the node starts this one; null for none</param>
@@ -177,17 +177,17 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     }
 
     /// <summary>Requests another reconciliation at this time.</summary>
-    public void WakeAt(DateTimeOffset at)
+    public void RequeueAt(DateTimeOffset at)
     {
-        if (_wakeAt is null || at < _wakeAt)
-            _wakeAt = at;
+        if (_requeueAt is null || at < _requeueAt)
+            _requeueAt = at;
     }
 
     /// <summary>Whether the time has come. If not, requests a reconciliation for it.</summary>
     public bool IsDue(DateTimeOffset time)
     {
         if (time > Now)
-            WakeAt(time);
+            RequeueAt(time);
         return time <= Now;
     }
 
@@ -205,7 +205,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             changes.Add(before.ContainsKey(task.Key)
                 ? Change.Update(task with { Meta = task.Meta.Touched(Now) })
                 : Change.Create(task));
-        return new Decision(changes.ToImmutable(), _wakeAt);
+        return new Decision(changes.ToImmutable(), _requeueAt);
     }
 
     private RestartRecord Inherit(RestartRecord restart)
@@ -227,15 +227,15 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
         && (ExclusiveServices.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
 
-    private StopPermit? PermitFor(ServiceTask[] tasks, StopCause cause, AvailabilityGate? gate = null)
+    private StopPermit? PermitFor(ServiceTask[] tasks, StopCause cause, DisruptionCheck? budgets = null)
     {
         if (!StopRules.Of(cause).MayWait)
             return StopPermit.Unconditional(State, cause, Now);
-        gate ??= _gate ??= NewGate();
-        var permit = StopPermit.Request(gate, tasks, cause, out _);
+        budgets ??= _budgets ??= NewBudgetCheck();
+        var permit = StopPermit.Request(budgets, tasks, cause, out _);
         if (permit is null
-            && (gate.NeedsPolling || Array.Exists(tasks, task => State.DependentTasksOf(task.Id).Count > 0)))
-            WakeAt(Now + BudgetPoll);
+            && (budgets.NeedsPolling || Array.Exists(tasks, task => State.DependentTasksOf(task.Id).Count > 0)))
+            RequeueAt(Now + BudgetPoll);
         return permit;
     }
 
@@ -249,7 +249,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         _tasks[task.Key] = task;
         if (task.Desired > TaskState.Complete)
-            _gate?.CountAsStopped([task]);
+            _budgets?.CountAsStopped([task]);
         MarkChanged(task.Key);
     }
 

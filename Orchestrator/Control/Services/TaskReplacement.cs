@@ -18,7 +18,7 @@ internal enum ReplacementPhase
     AwaitsStandbys,
 
     /// <summary>The successor can be placed only after the old task has freed its ports or reservations.</summary>
-    BlocksSuccessor,
+    BlocksReplacement,
 
     /// <summary>The old task stops once its successor runs or, with the stop-first order, is prepared.</summary>
     HandsOver,
@@ -32,12 +32,12 @@ internal enum ReplacementPhase
     /// <summary>The task needs a successor, and is running but not ready for traffic.</summary>
     NeedsRepair,
 
-    NeedsSuccessor,
+    NeedsNewTask,
 }
 
 /// <summary>A task that a <see cref="RollingUpdate"/> must replace, and its successor if one exists.</summary>
 /// <param name="Key">matches the task with its successor; see <see cref="UpdateProgress.SlotOf"/></param>
-internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Successor)
+internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Replacement)
 {
     public ReplacementPhase Phase { get; private init; }
 
@@ -45,19 +45,19 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
     /// <returns>in replacement order: serving tasks come last</returns>
     public static TaskReplacement[] Classify(TaskPlan plan, UpdateProgress progress)
     {
-        ServiceTask[] leaving = [.. plan.Active.Where(progress.MustBeReplaced)];
-        if (leaving.Length == 0)
+        ServiceTask[] toReplace = [.. plan.Active.Where(progress.MustBeReplaced)];
+        if (toReplace.Length == 0)
             return [];
-        var successors = progress.Successors();
+        var replacements = progress.Replacements();
         var blocking = plan.WaitReason is null
-            ? UpdateDeadlocks.BlockingTasks(plan, progress, leaving, successors).Select(task => task.Id).ToHashSet()
+            ? UpdateDeadlocks.BlockingTasks(plan, progress, toReplace, replacements).Select(task => task.Id).ToHashSet()
             : [];
         TaskReplacement[] slots =
         [
-            .. from old in leaving
+            .. from old in toReplace
                orderby old.Status.IsServing, old.Eviction?.At, plan.IsOrdered ? -old.Slot : old.Slot
                let key = progress.SlotOf(old)
-               select new TaskReplacement(key, old, progress.CauseOf(old)!.Value, successors.GetValueOrDefault(key)),
+               select new TaskReplacement(key, old, progress.CauseOf(old)!.Value, replacements.GetValueOrDefault(key)),
         ];
         var primaryLast = new Lazy<PrimaryLast>(() => CreatePrimaryLast(plan, progress, slots));
         var hasCanaryLimit = progress.CanariesLeft != long.MaxValue;
@@ -75,15 +75,15 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
             return ReplacementPhase.Stranded;
         // The old task may have become the primary after its successor was created. It then waits for the standbys,
         // unless the successor already has permission to start, which cannot be revoked.
-        var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { MayStart: true };
+        var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Replacement is not { MayStart: true };
         if (mayWait && primaryLast.Value.ReasonToWait([Old]) is not null)
             return ReplacementPhase.AwaitsStandbys;
-        if (Successor is null)
-            return PhaseWithoutSuccessor(hasCanaryLimit);
-        return blocking.Contains(Old.Id) ? ReplacementPhase.BlocksSuccessor : ReplacementPhase.HandsOver;
+        if (Replacement is null)
+            return PhaseWithoutReplacement(hasCanaryLimit);
+        return blocking.Contains(Old.Id) ? ReplacementPhase.BlocksReplacement : ReplacementPhase.HandsOver;
     }
 
-    private ReplacementPhase PhaseWithoutSuccessor(bool hasCanaryLimit)
+    private ReplacementPhase PhaseWithoutReplacement(bool hasCanaryLimit)
     {
         if (Old.Suspension is not null) // first, because a suspended task may look idle or unready
             return ReplacementPhase.Suspended;
@@ -93,27 +93,27 @@ internal sealed record TaskReplacement(TaskSlot Key, ServiceTask Old, StopCause 
             return ReplacementPhase.Elsewhere;
         return Old.Status is { State: TaskState.Running, IsServing: false }
             ? ReplacementPhase.NeedsRepair
-            : ReplacementPhase.NeedsSuccessor;
+            : ReplacementPhase.NeedsNewTask;
     }
 
     /// <summary>If local data pins the task, a drain respects a disruption budget of 0, unlike an update.</summary>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { IsDrain: true }
-        && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
+        && NodeEviction.IsDrained(plan.State, Old) && VolumeFailover.IsPinnedByData(plan.State, Old);
 
     private bool IsStranded(TaskPlan plan) =>
-        IsDrainedWithData(plan) || (Cause == StopCause.Constraints && !UnfitTasks.HasOtherNode(plan.State, Old));
+        IsDrainedWithData(plan) || (Cause == StopCause.Constraints && !TasksToEvict.HasOtherNode(plan.State, Old));
 
     /// <summary>Makes the primary wait until the standbys are replaced. In an update, it also waits until the new
     /// standbys are ready, so that one of them can take over.</summary>
     private static PrimaryLast CreatePrimaryLast(TaskPlan plan, UpdateProgress progress, TaskReplacement[] slots)
     {
-        var pending = slots.Where(slot => !slot.Old.Status.State.IsTerminal() && !HasFailedSuccessor(slot))
+        var pending = slots.Where(slot => !slot.Old.Status.State.IsTerminal() && !HasFailedReplacement(slot))
             .Select(slot => slot.Old.SlotKey).ToHashSet();
         if (Array.Exists(slots, slot => slot.Cause == StopCause.Update))
             pending.UnionWith(plan.Active.Where(progress.IsUpdating).Select(task => task.SlotKey));
         return new(plan.State, standby => pending.Contains(standby.SlotKey));
 
-        bool HasFailedSuccessor(TaskReplacement slot) => slot.Successor is { } next
+        bool HasFailedReplacement(TaskReplacement slot) => slot.Replacement is { } next
             && (progress.FailureAt(next) is not null || Restarts.IsFinal(plan.State, next));
     }
 }

@@ -25,20 +25,20 @@ public static class TemplateIdentity
     /// <returns>null if there is none</returns>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
-        var wanted = Canonical(spec);
-        return CurrentIfOnlyDomainsRemoved(state, service, wanted)
-            ?? state.RevisionsOf(service).FirstOrDefault(revision => Canonical(revision.Spec).SequenceEqual(wanted));
+        var desired = Canonical(spec);
+        return CurrentIfOnlyDomainsRemoved(state, service, desired)
+            ?? state.RevisionsOf(service).FirstOrDefault(revision => Canonical(revision.Spec).SequenceEqual(desired));
     }
 
     /// <summary>Removing the last --domain does not replace the tasks. They stay on the ingress network.</summary>
-    private static ServiceRevision? CurrentIfOnlyDomainsRemoved(StateSnapshot state, ServiceId id, byte[] wanted)
+    private static ServiceRevision? CurrentIfOnlyDomainsRemoved(StateSnapshot state, ServiceId id, byte[] desired)
     {
         if (state.Service(id) is not { UpdateStatus: not { State: UpdateState.Updating or UpdateState.Paused } } stored
             || state.Revision(id, stored.TemplateRevision) is not { Spec: var spec } current
             || !GatewayOptions.JoinsIngressOnlyForDomain(spec))
             return null;
         var withoutDomains = spec with { Labels = spec.Labels.Remove(GatewayOptions.Domains.Label) };
-        return Canonical(withoutDomains).AsSpan().SequenceEqual(wanted) ? current : null;
+        return Canonical(withoutDomains).AsSpan().SequenceEqual(desired) ? current : null;
     }
 
     /// <summary>

@@ -22,10 +22,10 @@ public sealed class UpToDate(StateSnapshot state, Service service)
     /// spec is otherwise equivalent and allows that node.</summary>
     public static bool MayStay(StateSnapshot state, ServiceTask task, Node node) =>
         state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
-        && new UpToDate(state, service).IsEquivalent(task) && PlacementFit.Allows(node, service.Spec);
+        && new UpToDate(state, service).IsEquivalent(task) && NodeEligibility.Allows(node, service.Spec);
 
     private bool IsOnAllowedNode(ServiceTask task) =>
-        task.NodeId is { } id && state.Node(id) is { } node && PlacementFit.Allows(node, service.Spec);
+        task.NodeId is { } id && state.Node(id) is { } node && NodeEligibility.Allows(node, service.Spec);
 
     /// <summary>With the strategy OnDelete, only a forced update replaces pods.</summary>
     private bool IsKeptByOnDelete(ServiceTask task) => WorkloadUpdates.IsOnDelete(service.Spec)

@@ -15,9 +15,9 @@ internal static class UpdateDeadlocks
 {
     /// <summary>The old tasks to stop early, because their successors can be placed once they have stopped.</summary>
     public static IReadOnlyList<ServiceTask> BlockingTasks(
-        TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
+        TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace, Dictionary<TaskSlot, ServiceTask> replacements)
     {
-        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && IsSuccessorUnschedulable(old))
+        var blocking = toReplace.Where(old => MayStopEarly(plan, progress, old) && IsReplacementUnschedulable(old))
             .ToList();
         // A start-first update stops an old task early only as a last resort.
         if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
@@ -25,36 +25,36 @@ internal static class UpdateDeadlocks
         // Keep only the tasks whose stop lets their successor be placed. Repeat the simulation until the set is stable.
         while (blocking.Count > 0)
         {
-            var placeable = Placeable(plan, BlockedSuccessors(), stopped: blocking);
+            var placeable = Placeable(plan, BlockedReplacements(), stopped: blocking);
             if (blocking.RemoveAll(old => !placeable.Contains(old.SlotKey)) == 0)
                 break;
         }
         return blocking;
 
-        ServiceTask? SuccessorOf(ServiceTask old) => successors.GetValueOrDefault(progress.SlotOf(old));
+        ServiceTask? ReplacementOf(ServiceTask old) => replacements.GetValueOrDefault(progress.SlotOf(old));
 
-        bool IsSuccessorUnschedulable(ServiceTask old) =>
-            SuccessorOf(old) is { } successor && IsUnschedulable(successor);
+        bool IsReplacementUnschedulable(ServiceTask old) =>
+            ReplacementOf(old) is { } replacement && IsUnschedulable(replacement);
 
-        ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
+        ServiceTask[] BlockedReplacements() => [.. blocking.Select(old => replacements[progress.SlotOf(old)])];
 
         // Another replica's replacement may be about to free enough resources, or a successor already fits.
-        bool MayResolveByItself() => IsAnyStopping(plan) || leaving.Any(old => IsPlaced(SuccessorOf(old)))
-            || Placeable(plan, BlockedSuccessors(), stopped: []).Count > 0;
+        bool MayResolveByItself() => IsAnyStopping(plan) || toReplace.Any(old => IsPlaced(ReplacementOf(old)))
+            || Placeable(plan, BlockedReplacements(), stopped: []).Count > 0;
     }
 
     /// <summary>
     /// Finds slots (replicas) that are unschedulable because the service's own tasks use the capacity, such as a third
     /// replica with a host port on two nodes. They were empty before the update, so its parallelism ignores them.
     /// </summary>
-    public static IEnumerable<TaskSlot> SurplusSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving)
+    public static IEnumerable<TaskSlot> UnschedulableSlots(TaskPlan plan, UpdateProgress progress, ServiceTask[] toReplace)
     {
-        var occupied = leaving.Select(task => task.SlotKey).ToHashSet();
+        var occupied = toReplace.Select(task => task.SlotKey).ToHashSet();
         ServiceTask[] waiting =
             [.. plan.Active.Where(task => IsUnschedulable(task) && !occupied.Contains(task.SlotKey))];
         if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
             return [];
-        var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: leaving.Where(progress.IsOutdated)).Count > 0;
+        var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: toReplace.Where(progress.IsOutdated)).Count > 0;
         return fitsWithoutOldTasks ? waiting.Select(task => task.SlotKey) : [];
     }
 
@@ -64,7 +64,7 @@ internal static class UpdateDeadlocks
     private static bool MayStopEarly(TaskPlan plan, UpdateProgress progress, ServiceTask old) =>
         old.Status.State.HoldsResources()
         && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints
-            || progress.StopsFirst(old) || NodeFitness.IsDrained(plan.State, old));
+            || progress.StopsFirst(old) || NodeEviction.IsDrained(plan.State, old));
 
     private static bool IsPlaced(ServiceTask? task) => task is not null && task.Status.State.HoldsResources();
 
@@ -85,10 +85,10 @@ internal static class UpdateDeadlocks
         var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
             .SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task));
         var otherPendingOfService = state.TasksOf(waiting[0].ServiceId).Values
-            .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id));
+            .Where(task => TaskTable.IsUnscheduled(task) && !ids.Contains(task.Id));
         var shutdowns = withDependents.Concat(otherPendingOfService)
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
-            .Select(task => Change.Update(StopPermit.Retire(task with
+            .Select(task => Change.Update(StopPermit.MarkShutdown(task with
             {
                 Meta = task.Meta.Touched(now), Status = task.Status with { State = TaskState.Shutdown },
             })));

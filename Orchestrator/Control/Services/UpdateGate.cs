@@ -20,10 +20,10 @@ public static class UpdateGate
         if (DescribeAwaitedOneShot(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         // A failed job is reported before one that is still running.
-        if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
+        if (AwaitedJobs(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Active) is not { } awaited)
             return WithStopDelayReason(state, service);
         var name = awaited.Spec.Name;
-        if (OutcomeOf(state, awaited) == JobOutcome.Open)
+        if (OutcomeOf(state, awaited) == JobOutcome.Active)
             return service.UpdateStatus!.WithMessage($"update waits for {name} to complete", UpdateReason.Held);
         var paused = service.UpdateStatus!.WithMessage(
             $"update paused due to failure of {name}; it continues when a new run of {name} completes");
@@ -77,13 +77,13 @@ public static class UpdateGate
             return JobOutcome.Failed;
         var active = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
         if (active.Count == 0)
-            return IsScaledToZero(state, service) ? JobOutcome.Complete : JobOutcome.Open;
+            return IsScaledToZero(state, service) ? JobOutcome.Complete : JobOutcome.Active;
         var current = active.FindAll(new UpToDate(state, service).Includes);
         if (current.Count(task => task.Status.State == TaskState.Complete) == active.Count)
             return JobOutcome.Complete;
         var hasFailed = service.UpdateStatus is { HasFailed: true }
             || current.Exists(task => task.Status.State != TaskState.Complete && Restarts.IsFinal(state, task));
-        return hasFailed ? JobOutcome.Failed : JobOutcome.Open;
+        return hasFailed ? JobOutcome.Failed : JobOutcome.Active;
     }
 
     private static bool IsScaledToZero(StateSnapshot state, Service service) =>

@@ -110,8 +110,8 @@ internal sealed class UpdateProgress
             || _plan.State.SpecOf(task).Template.Placement is not { Constraints.IsEmpty: false })
             return false;
         if (!_violatesConstraintsCache.TryGetValue(task.Id, out var violates))
-            _violatesConstraintsCache[task.Id] = violates = UnfitTasks.UnmetConstraint(_plan.State, task) is not null
-                && !UnfitTasks.IsKeptByBudget(_plan.State, task);
+            _violatesConstraintsCache[task.Id] = violates = TasksToEvict.UnmetConstraint(_plan.State, task) is not null
+                && !TasksToEvict.IsKeptByBudget(_plan.State, task);
         return violates;
     }
 
@@ -128,12 +128,12 @@ internal sealed class UpdateProgress
     private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.SlotKey) == false;
 
     /// <summary>Whether the old task must keep serving, because its replacement has not proved stable yet.</summary>
-    public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
-        (_fallbacks is not null || _retries?.MustStabilize(successor) == true) && IsOutdated(old) && !StopsFirst(old);
+    public bool AwaitsStability(ServiceTask old, ServiceTask replacement) =>
+        (_fallbacks is not null || _retries?.MustStabilize(replacement) == true) && IsOutdated(old) && !StopsFirst(old);
 
     /// <summary>Whether to restart the old task if it ends, because retrying the new one can take minutes.</summary>
-    public bool RestartsDuringRetry(ServiceTask old, ServiceTask successor) =>
-        _slotsDuringRetry is not null && AwaitsStability(old, successor);
+    public bool RestartsDuringRetry(ServiceTask old, ServiceTask replacement) =>
+        _slotsDuringRetry is not null && AwaitsStability(old, replacement);
 
     /// <summary>Whether the task keeps its old template until the canary analysis ends, which can take hours. Meanwhile
     /// the task is restarted and rescheduled as during a paused update. If the canary in its slot is unschedulable,
@@ -146,13 +146,13 @@ internal sealed class UpdateProgress
     }
 
     /// <summary>The new task of each slot, which replaces the old one. The key is <see cref="SlotOf"/>.</summary>
-    public Dictionary<TaskSlot, ServiceTask> Successors()
+    public Dictionary<TaskSlot, ServiceTask> Replacements()
     {
-        var successors = new Dictionary<TaskSlot, ServiceTask>();
+        var replacements = new Dictionary<TaskSlot, ServiceTask>();
         foreach (var task in _plan.Active)
             if (!MustBeReplaced(task))
-                successors.TryAdd(SlotOf(task), task);
-        return successors;
+                replacements.TryAdd(SlotOf(task), task);
+        return replacements;
     }
 
     /// <inheritdoc cref="WritableMounts.NeedSingleWriter(TaskTemplate, UpdateOrder?)"/>
@@ -172,7 +172,7 @@ internal sealed class UpdateProgress
 
     /// <summary>A route that was removed from the spec may still be served, and then needs a running task.</summary>
     private UpdateOrder DefaultUpdateOrder => DefaultOrder.Of(
-        _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.ServedSpec(_plan.State, _service));
+        _service.FormerRoutes is null ? _service.Spec : RouteCutovers.EffectiveSpec(_plan.State, _service));
 
     /// <summary>Whether the old task keeps running beside its slot's canary until the promotion. This applies if every
     /// slot gets a canary, as with a single replica. The old task serves the requests that the canary does not get, and
@@ -208,20 +208,20 @@ internal sealed class UpdateProgress
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
     /// <summary>The template revision for a task's replacement, or for a new slot if no task is given.</summary>
-    public ulong TemplateFor(ServiceTask? replaced)
+    public ulong RevisionFor(ServiceTask? replaced)
     {
         if (replaced is null)
-            return TemplateOfNewSlot();
+            return RevisionOfNewSlot();
         // Jobs and Kubernetes' OnDelete strategy come first, because they have no rolling update.
         if (replaced.Run > 0)
-            return _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Template ?? replaced.Revision;
+            return _service.Job?.Runs.FirstOrDefault(run => run.Number == replaced.Run)?.Revision ?? replaced.Revision;
         if (WorkloadUpdates.IsOnDelete(_service.Spec) && _upToDate.Includes(replaced) && !IsFailedUpdateTask(replaced))
             return IsRestartOfPod(replaced) ? replaced.Revision : _service.TemplateRevision;
         return TemplateOfReplacement(replaced);
     }
 
     /// <summary>A new slot gets the previous template while the update waits, is paused or tests canaries.</summary>
-    private ulong TemplateOfNewSlot()
+    private ulong RevisionOfNewSlot()
     {
         var isPausedOrCanary = _status is { State: UpdateState.Paused } or { State: UpdateState.Updating, Canary: > 0 };
         var usesPrevious = IsBlockedOrRetrying || isPausedOrCanary;
@@ -242,8 +242,8 @@ internal sealed class UpdateProgress
     private static bool IsRestartOfPod(ServiceTask task) => VolumeLocks.EvictedByLock(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
-    public ulong TemplateOfSuccessor(ServiceTask oldTask) =>
-        IsOutdated(oldTask) ? _service.TemplateRevision : TemplateFor(oldTask);
+    public ulong RevisionOfReplacement(ServiceTask oldTask) =>
+        IsOutdated(oldTask) ? _service.TemplateRevision : RevisionFor(oldTask);
 
     /// <summary>Whether the task waits for lower slots, as in a StatefulSet. The update must not wait for it.</summary>
     public bool AwaitsOrderedStart(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
@@ -273,7 +273,7 @@ internal sealed class UpdateProgress
         && task.Status.IsServing && task.RunningSince + MinRunTime <= _plan.Now;
 
     private bool IsFailedUpdateTask(ServiceTask task) =>
-        HasNewTemplate(task) && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
+        HasNewTemplate(task) && (TaskExits.HasFailed(task) || IsAbandonedTask(task));
 
     /// <summary>Whether the update failed before this task ran. Its slot then returns to the old template.</summary>
     public bool IsAbandonedTask(ServiceTask task) =>
@@ -282,9 +282,9 @@ internal sealed class UpdateProgress
         && !_plan.Active.Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey);
 
     /// <summary>The task is pinned to a node that accepts no task of the new template.</summary>
-    private bool IsNodeBlocked(ServiceTask task) => NodeFitness.IsNodeBlocked(_plan.State, task)
+    private bool IsNodeBlocked(ServiceTask task) => NodeEviction.IsNodeBlocked(_plan.State, task)
         || (task.PinnedNode is { } nodeId
-            && PlacementFit.RejectionOf(_plan.State.Node(nodeId)!, _service.Spec) is not null);
+            && NodeEligibility.RejectionOf(_plan.State.Node(nodeId)!, _service.Spec) is not null);
 
     /// <summary>When this task, or an earlier task of the update in its slot, failed; null if none did.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
@@ -325,7 +325,7 @@ internal sealed class UpdateProgress
         if (_noNodeReason is not null && _plan.IsDue(_startedAt!.Value + Deadline))
             return $"because {_noNodeReason}";
         var hasLostReplica = _status!.State == UpdateState.Updating && _plan.Active.Any(HasLostReplica);
-        return hasLostReplica && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec))
+        return hasLostReplica && !_plan.State.Nodes.Values.Any(node => NodeEligibility.Allows(node, _service.Spec))
             ? "because a task has ended, and no node meets the new constraints"
             : null;
     }
@@ -425,7 +425,7 @@ internal sealed class UpdateProgress
     /// <summary>If the policy tolerates failures, slots whose new task has failed do not delay completion.</summary>
     private bool HasUnfinishedSlot(ServiceTask[] failed)
     {
-        var skippedSlots = Successors().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
+        var skippedSlots = Replacements().Values.Where(task => Restarts.IsFinal(_plan.State, task)).Concat(failed)
             .Select(task => task.SlotKey).ToHashSet();
         return _plan.Active.Any(task => IsUnfinished(task) && !skippedSlots.Contains(task.SlotKey));
     }
@@ -457,7 +457,7 @@ internal sealed class UpdateProgress
     /// <summary>Whether a global service's task must leave its node only because of the new spec.</summary>
     private bool IsExcludedByUpdate(ServiceTask task) =>
         GlobalTasks.ExclusionOf(_plan.State, task, _service.Spec) is not null
-        && PlacementFit.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
+        && NodeEligibility.Allows(_plan.State.Node(task.PinnedNode!.Value)!, _plan.State.SpecOf(task));
 
     private bool IsCreatedInUpdate(ServiceTask task) => _startedAt is { } startedAt && task.Meta.CreatedAt >= startedAt;
 
@@ -473,7 +473,7 @@ internal sealed class UpdateProgress
         if (!task.Status.State.IsTerminal())
             return HasMissedDeadline(task);
         var hasFinallyCompleted = task.Status.State == TaskState.Complete && Restarts.IsFinal(_plan.State, task);
-        return TaskEnds.CountsAsFailure(task) && !outlastedMonitor && !hasFinallyCompleted;
+        return TaskExits.CountsAsFailure(task) && !outlastedMonitor && !hasFinallyCompleted;
     }
 
     private bool HasMissedDeadline(ServiceTask task)

@@ -54,11 +54,11 @@ public sealed class DeploymentController : IController
             _pending.Remove(key);
             recordAt = null;
         }
-        var routes = RouteTakeovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
+        var routes = RouteCutovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
         var decision = routes.Changes.IsEmpty ? DeploymentLifecycle.Advance(context, stack) : routes;
         return new(
             decision.Changes.IsEmpty ? [] : [new Transaction { Changes = decision.Changes }],
-            new[] { recordAt, routes.WakeAt, decision.WakeAt }.Min());
+            new[] { recordAt, routes.RequeueAt, decision.RequeueAt }.Min());
     }
 
     private static string? KeyOf(IStoreObject? value) => value switch

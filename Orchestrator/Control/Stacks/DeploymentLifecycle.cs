@@ -27,16 +27,16 @@ public static class DeploymentLifecycle
     public static Decision Advance(ReconcileContext context, string stack)
     {
         var history = new StackRevisions(context.State, stack);
-        DateTimeOffset? wakeAt = null;
+        DateTimeOffset? requeueAt = null;
         foreach (var revision in history.Active)
         {
             var decision = NextStep(context, history, revision);
             if (!decision.Changes.IsEmpty)
                 return decision;
             DateTimeOffset? pollAt = revision.IsExternal ? null : context.Now + PollInterval;
-            wakeAt = new[] { wakeAt, decision.WakeAt, pollAt }.Min();
+            requeueAt = new[] { requeueAt, decision.RequeueAt, pollAt }.Min();
         }
-        return new([], wakeAt);
+        return new([], requeueAt);
     }
 
     /// <summary>Records drift in an external revision, or deletes the history of a removed stack.</summary>
@@ -44,14 +44,14 @@ public static class DeploymentLifecycle
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
         var history = new StackRevisions(state, stack);
-        if (stack == StackLabels.Applied || history.Open is not null)
+        if (stack == StackLabels.Applied || history.Unfinished is not null)
             return [];
         if (objects.Services.FirstOrDefault() is not { } anyService)
             return objects.All.Any() ? [] : [.. StackRetention.Delete(state, stack, history.All)];
         if (!history.HasExternalChanges)
             return [];
         // The precondition fails if the stack is being removed, which must not get a new history.
-        return [Change.Require(anyService), .. history.Store(WithExternalRevision(context, history))];
+        return [Change.Precondition(anyService), .. history.Store(WithExternalRevision(context, history))];
     }
 
     /// <summary>Brings the history up to date, before a deployment or rollback changes the stack.</summary>
@@ -69,7 +69,7 @@ public static class DeploymentLifecycle
     public static StateSnapshot WithSyncedHistory(ReconcileContext context, string stack)
     {
         var state = context.State;
-        if (state.Format < Formats.Version05 || new StackRevisions(state, stack).Open is not null)
+        if (state.Format < Formats.Version05 || new StackRevisions(state, stack).Unfinished is not null)
             return state;
         return StateStore.After(state, new() { Changes = SyncHistory(context, stack) }, out _)!.In(state.Scope!);
     }
@@ -129,7 +129,7 @@ public static class DeploymentLifecycle
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
         return ReferenceEquals(next, revision)
-            ? new(Pruning.RemoveBlocking(context, revision), status.WakeAt)
+            ? new(Pruning.RemoveBlocking(context, revision), status.RequeueAt)
             : Updated(next);
 
         static Decision Updated(StackRevision next) => new([Change.Update(next)], null);

@@ -35,7 +35,7 @@ public static class DeploymentProgress
             return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
         return new(
             worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
-            statuses.Min(item => item.Status.WakeAt));
+            statuses.Min(item => item.Status.RequeueAt));
     }
 
     /// <summary>The service no longer has the deployed spec. If it was rolled back, the deployment fails.</summary>
@@ -51,10 +51,10 @@ public static class DeploymentProgress
     {
         var status = rollout.Decide();
         if (status.Stage == RolloutStage.Pending && crashLoops.StatusOf(rollout) is { } crashes)
-            return crashes with { WakeAt = status.WakeAt ?? crashes.WakeAt };
+            return crashes with { RequeueAt = status.RequeueAt ?? crashes.RequeueAt };
         // Another service still serves the pending HTTP routes, until this one has taken them over.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty
-            ? RouteTakeovers.StatusOf(rollout, context.Now)
+            ? RouteCutovers.StatusOf(rollout, context.Now)
             : status;
     }
 }

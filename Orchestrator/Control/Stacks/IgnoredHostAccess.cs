@@ -17,19 +17,19 @@ public static class IgnoredHostAccess
         // In a cluster that started on 0.1 or 0.2, any service may be that old. The upgrade to 0.3 added this label.
         var wasUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
         return !SupportsHostAccess(state) || wasUpgraded
-            ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
+            ? state.AllNamespaces.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)
             : null;
     }
 
     /// <param name="requested">the host access that the service's Compose file requests</param>
     /// <returns>the access that is still ignored; none for a newer service, or once a node allows it</returns>
-    public static AgentAbilities Of(StateSnapshot state, Service service, AgentAbilities requested)
+    public static AgentCapabilities Of(StateSnapshot state, Service service, AgentCapabilities requested)
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)
-            return AgentAbilities.None;
+            return AgentCapabilities.None;
         var isAllowed = SupportsHostAccess(state) && state.Nodes.Values.Any(node =>
-            node.Description.Abilities.HasFlag(requested) && PlacementFit.Allows(node, service.Spec));
-        return isAllowed ? AgentAbilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
+            node.Description.Capabilities.HasFlag(requested) && NodeEligibility.Allows(node, service.Spec));
+        return isAllowed ? AgentCapabilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
     }
 
     private static bool SupportsHostAccess(StateSnapshot state) => state.Format >= Formats.Teams; // added in 0.3

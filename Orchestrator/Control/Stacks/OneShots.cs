@@ -74,7 +74,7 @@ public static class OneShots
         var running = tasks.FindAll(task => MayRun(before, task));
         // Fails the transaction if the leader starts one of the idle tasks before the deployment is committed.
         foreach (var idle in tasks.Where(IsUnfinished).Except(running))
-            yield return Change.Require(idle);
+            yield return Change.Precondition(idle);
         if (running.Count == 0)
             yield break;
         var migrations = oneShots.Where(item => IsMigration(before, item)).Select(item => item.Id).ToHashSet();
@@ -98,7 +98,7 @@ public static class OneShots
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
         foreach (var change in WaitForRunning(state.In(old.Namespace), after.In(old.Namespace), stack))
-            changes = change.Kind == ChangeKind.Require ? changes.Add(change) : ReplaceServiceChange(changes, change);
+            changes = change.Kind == ChangeKind.Precondition ? changes.Add(change) : ReplaceServiceChange(changes, change);
         return changes;
     }
 
@@ -108,8 +108,8 @@ public static class OneShots
 
     /// <summary>Finds the specs that depend on the service, in the store's secondary index. If the service runs to
     /// completion, old revisions count too: a rollback can drop the dependency on an unfinished migration.</summary>
-    private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.Claims
-        .StartingWith(Claim.OnAwaited(service.Namespace, service.Spec.Name))
+    private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.IndexEntries
+        .StartingWith(IndexKey.OnDependency(service.Namespace, service.Spec.Name))
         .Select(indexed => state.Services.GetValueOrDefault(indexed.Value)?.Spec
             ?? (RunsToCompletion(service.Spec) ? state.Revisions.GetValueOrDefault(indexed.Value)?.Spec : null))
         .OfType<ServiceSpec>();
@@ -125,9 +125,9 @@ public static class OneShots
     {
         if (service.Job is not { } job || old?.Job is not { } earlier)
             return service.Job;
-        var open = earlier.Runs.Where(run => run.IsOpen
+        var active = earlier.Runs.Where(run => run.IsActive
             && awaited.Exists(task => task.ServiceId == service.Id && task.Run == run.Number)).ToList();
-        return job with { Runs = [.. job.Runs.Select(run => open.Find(item => item.Number == run.Number) ?? run)] };
+        return job with { Runs = [.. job.Runs.Select(run => active.Find(item => item.Number == run.Number) ?? run)] };
     }
 
     /// <summary>A task that reports an error before starting, such as a failed pull, does not count.</summary>
@@ -135,7 +135,7 @@ public static class OneShots
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 
     private static bool MayRun(StateSnapshot state, ServiceTask task) =>
-        task.MayStart && IsUnfinished(task) && !NodeFitness.IsNodeLost(state, task);
+        task.MayStart && IsUnfinished(task) && !NodeEviction.IsNodeLost(state, task);
 
     private static bool IsUnfinished(ServiceTask task) =>
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal();

@@ -54,20 +54,20 @@ public static class Pruning
             return [];
         foreach (var service in deployment.Services.Select(state.ServiceNamed).OfType<Service>())
         {
-            ServiceTask[] unplaced = [.. state.TasksOf(service.Id).Values
+            ServiceTask[] unscheduled = [.. state.TasksOf(service.Id).Values
                 .Where(task => task.Desired <= TaskState.Complete && UpdateDeadlocks.IsUnschedulable(task))];
-            if (unplaced.Length == 0 || BlockersOf(context, unplaced, pruned) is not { } blockers)
+            if (unscheduled.Length == 0 || BlockersOf(context, unscheduled, pruned) is not { } blockers)
                 continue;
             return WouldInterruptJobOrRestore(state, revision)
                 ? []
-                : [Change.Require(revision), .. Remove(context, blockers)];
+                : [Change.Precondition(revision), .. Remove(context, blockers)];
         }
         return [];
     }
 
     /// <returns>a minimal set of services whose removal lets a task fit; null if no task would fit even without all
     /// pruned services, or if a task fits without any removal</returns>
-    private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] unplaced, List<Service> pruned)
+    private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] unscheduled, List<Service> pruned)
     {
         var state = context.State;
         if (!FitsWithout(pruned) || FitsWithout([]))
@@ -80,7 +80,7 @@ public static class Pruning
 
         // Tasks that are stopping release their resources without a further removal.
         bool FitsWithout(List<Service> removed) => UpdateDeadlocks.Placeable(
-            state.Unscoped, context.Now, unplaced, removed.SelectMany(service => state.TasksOf(service.Id).Values)
+            state.AllNamespaces, context.Now, unscheduled, removed.SelectMany(service => state.TasksOf(service.Id).Values)
                 .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
     }
 
@@ -93,9 +93,9 @@ public static class Pruning
         var remaining = PendingRemovals(context.State, revision).ToList();
         var unused = UnusedAmong(context.State, remaining);
         if (unused.OfType<Service>().ToList() is [_, ..] services)
-            return [Change.Require(revision), .. Remove(context, services)];
+            return [Change.Precondition(revision), .. Remove(context, services)];
         if (unused is [var next, ..])
-            return [Change.Require(revision), .. Remove(context, next)];
+            return [Change.Precondition(revision), .. Remove(context, next)];
         var deployment = revision.Deployment! with
         {
             State = DeploymentState.Succeeded, Warnings = [.. remaining.Select(WarningFor)],
@@ -111,7 +111,7 @@ public static class Pruning
         return pruned.FindAll(value => value switch
         {
             Service service => inUse.ServicesOf(service).All(user => keys.Contains(user.Key)),
-            TaskFile file => !FileVersions.Of(state, file).Any(inUse.IsUsed),
+            SecretOrConfig file => !FileVersions.Of(state, file).Any(inUse.IsUsed),
             _ => true,
         });
     }
@@ -136,15 +136,15 @@ public static class Pruning
     {
         if (value is BackupPolicy policy)
             return new BackupCatalog(context.State).Remove(policy);
-        if (value is not TaskFile file)
+        if (value is not SecretOrConfig file)
             return [Change.Delete(value)];
-        TaskFile[] versions = [.. FileVersions.Of(context.State, file)];
+        SecretOrConfig[] versions = [.. FileVersions.Of(context.State, file)];
         return versions.Select(Change.Delete).Concat(StackRetention.Retain(context.State, versions, context.Now));
     }
 
     private static string WarningFor(IStoreObject value) => value switch
     {
-        TaskFile file => $"kept {(file is Secret ? "secret" : "config")} {file.Name}: it is still in use",
+        SecretOrConfig file => $"kept {(file is Secret ? "secret" : "config")} {file.Name}: it is still in use",
         _ => $"kept service {((Service)value).Spec.Name}: it authenticates the requests of other services",
     };
 

@@ -19,8 +19,8 @@ public enum RolloutStage
 }
 
 /// <param name="Reason">empty if the tasks explain the stage</param>
-/// <param name="WakeAt">when to evaluate again, because time alone can change the stage</param>
-public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateTimeOffset? WakeAt = null)
+/// <param name="RequeueAt">when to evaluate again, because time alone can change the stage</param>
+public sealed record RolloutStatus(RolloutStage Stage, string Reason = "", DateTimeOffset? RequeueAt = null)
 {
     public static RolloutStatus Ready { get; } = new(RolloutStage.Ready);
 
@@ -48,7 +48,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     [
         .. _state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
             && task.Run == (service.Job?.LastRun ?? 0)
-            && !(service.Spec.Mode.IsPerNode && NodeFitness.IsNodeLost(_state, task))),
+            && !(service.Spec.Mode.IsGlobal && NodeEviction.IsNodeLost(_state, task))),
     ];
 
     public RolloutStatus Decide()
@@ -88,7 +88,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
             return RolloutStatus.Ready;
         return run.Outcome switch
         {
-            JobOutcome.Open => new(RolloutStage.Pending, AwaitedJobReason ?? ""),
+            JobOutcome.Active => new(RolloutStage.Pending, AwaitedJobReason ?? ""),
             JobOutcome.Complete => RolloutStatus.Ready,
             _ => new(RolloutStage.Failed, $"the job's run has not completed: {run.Message}"),
         };
@@ -112,14 +112,14 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         && !_state.TasksOf(service.Id).Values.Any(task => RollingUpdate.IsStopping(_state, task));
 
     /// <summary>A global service has no replica count. It has all tasks if its reconciler plans no change.</summary>
-    private bool HasAllTasks() => service.Spec.Mode.IsPerNode
-        ? ServiceReconciler.Decide(context with { State = _state.Unscoped }, service.Id).Changes.IsEmpty
+    private bool HasAllTasks() => service.Spec.Mode.IsGlobal
+        ? ServiceReconciler.Decide(context with { State = _state.AllNamespaces }, service.Id).Changes.IsEmpty
         : (ulong)Tasks.DistinctBy(task => task.Slot).Count() == _state.ReplicasOf(service);
 
     /// <summary>A task must be serving, or complete with no restart due. A migration task must be complete.</summary>
     private bool IsReadyOrDone(ServiceTask task) => task.Status.State == TaskState.Complete
         ? Restarts.IsFinal(_state, task)
-        : task.Status.IsServing && !NodeFitness.IsNodeLost(_state, task) && !OneShots.IsMigration(_state, service);
+        : task.Status.IsServing && !NodeEviction.IsNodeLost(_state, task) && !OneShots.IsMigration(_state, service);
 
     /// <summary>The task was restarted or replaced after a crash in this deployment, or after repeated ones.</summary>
     private bool HasCrashed(ServiceTask task) => task.Status.Restarts > 0
@@ -133,7 +133,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         if (task.Status.Restarts > 0)
             return task.Meta.UpdatedAt + MonitorPeriod;
         var failedPredecessors = _state.TasksOf(service.Id).Values.Where(
-            other => other.SlotKey == task.SlotKey && other.Revision == task.Revision && TaskEnds.HasFailed(other));
+            other => other.SlotKey == task.SlotKey && other.Revision == task.Revision && TaskExits.HasFailed(other));
         var runTimes = failedPredecessors.Select(other => other.Meta.UpdatedAt - other.RunningSince);
         var longestRun = runTimes.Where(runTime => runTime < Defaults.StableRun).Max();
         var margin = MonitorPeriod > StableTime ? MonitorPeriod : StableTime;

@@ -25,7 +25,7 @@ public sealed class StackObjects(StateSnapshot state, string stack)
     public IEnumerable<IStoreObject> All =>
         state.Networks.Values.Where(Owns).Concat<IStoreObject>(Services).Concat(ServiceNames).Concat(Files);
 
-    private IEnumerable<TaskFile> Files => state.Secrets.Values.Concat<TaskFile>(state.Configs.Values).Where(Owns);
+    private IEnumerable<SecretOrConfig> Files => state.Secrets.Values.Concat<SecretOrConfig>(state.Configs.Values).Where(Owns);
 
     /// <returns>null if the object belongs to no stack</returns>
     public static string? StackOf(IStoreObject? value)
@@ -35,7 +35,7 @@ public sealed class StackObjects(StateSnapshot state, string stack)
             Service service => service.Spec.Labels,
             ServiceNameRecord name => name.Spec.Labels,
             SwarmNetwork network => network.Spec.Labels,
-            TaskFile { IsReplaced: false } file => file.Labels,
+            SecretOrConfig { IsReplaced: false } file => file.Labels,
             _ => null,
         };
         return labels?.GetValueOrDefault(StackLabels.Namespace);
@@ -65,7 +65,7 @@ public sealed class StackObjects(StateSnapshot state, string stack)
             .Select(state.Network).OfType<SwarmNetwork>();
         return revision with
         {
-            IsOpen = false,
+            IsUnfinished = false,
             Services =
             [
                 .. services.Select(service => new RecordedService

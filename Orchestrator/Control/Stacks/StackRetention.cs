@@ -13,7 +13,7 @@ public static class StackRetention
 
     /// <summary>Copies the versions that a rollback may need, before a deployment prunes them.</summary>
     /// <param name="versions">the versions of one secret or config, newest first</param>
-    public static IEnumerable<Change> Retain(StateSnapshot state, IReadOnlyList<TaskFile> versions, DateTimeOffset now)
+    public static IEnumerable<Change> Retain(StateSnapshot state, IReadOnlyList<SecretOrConfig> versions, DateTimeOffset now)
     {
         if (StackObjects.StackOf(versions[0]) is not { } stack)
             yield break;
@@ -25,7 +25,7 @@ public static class StackRetention
             bytes += file.Data.Length;
             if (bytes > MaxPrunedBytes)
                 yield break;
-            yield return Change.Require(history.Newest!);
+            yield return Change.Precondition(history.Newest!);
             yield return Change.Create(new PrunedFile
             {
                 Id = file.Id, Stack = stack, Namespace = file.Namespace, Meta = ObjectMeta.New(now),
@@ -35,7 +35,7 @@ public static class StackRetention
     }
 
     /// <summary>Removing a secret or config also deletes the retained versions with the same name.</summary>
-    public static IEnumerable<Change> DeleteRetained(StateSnapshot state, TaskFile file) =>
+    public static IEnumerable<Change> DeleteRetained(StateSnapshot state, SecretOrConfig file) =>
         state.All(StoredKinds.PrunedFiles).Values
             .Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
             .Select(Change.Delete);
@@ -75,7 +75,7 @@ public static class StackRetention
         {
             var history = new StackRevisions(state, stack);
             // Keep the history while a client is still deploying, or if these changes retain a file for a rollback.
-            if (history.Newest is not { IsOpen: false } || changes.Any(change => change.Value is PrunedFile))
+            if (history.Newest is not { IsUnfinished: false } || changes.Any(change => change.Value is PrunedFile))
                 continue;
             if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))
                 changes = changes.AddRange(

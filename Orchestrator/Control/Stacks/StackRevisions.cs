@@ -24,7 +24,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     public StackRevision? Newest => All.Count == 0 ? null : All[^1];
 
-    public StackRevision? Open => Newest is { IsOpen: true } ? Newest : null;
+    public StackRevision? Unfinished => Newest is { IsUnfinished: true } ? Newest : null;
 
     /// <summary>The unfinished deployments. If there are several, they share no service and prune nothing.</summary>
     public IEnumerable<StackRevision> Active => All.Where(revision => revision.Deployment is { IsActive: true });
@@ -37,7 +37,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         get
         {
             // Repeating the command continues an unfinished rollback, instead of undoing it.
-            if (Newest is { RollbackTo: { } target } last && (last.IsOpen || last.Deployment is { WasReady: false }))
+            if (Newest is { RollbackTo: { } target } last && (last.IsUnfinished || last.Deployment is { WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
             return (earlier.FindLast(IsKnownGood) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
@@ -45,9 +45,9 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     }
 
     /// <summary>Whether other commands have changed the stack since its newest revision.</summary>
-    public bool HasExternalChanges => Open is null && DiffersFromCurrent(LastClosed);
+    public bool HasExternalChanges => Unfinished is null && DiffersFromCurrent(LastFinished);
 
-    private StackRevision? LastClosed => All.LastOrDefault(revision => !revision.IsOpen);
+    private StackRevision? LastFinished => All.LastOrDefault(revision => !revision.IsUnfinished);
 
     private StackObjects Objects => new(state, stack);
 
@@ -76,21 +76,21 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public StackRevision Record(StackRevision revision)
     {
         var current = Objects.RecordIn(revision, revision.Deployment?.Removals);
-        return state.Format < Formats.Version05 ? current : DeployedImages.Record(current, LastClosed, All);
+        return state.Format < Formats.Version05 ? current : DeployedImages.Record(current, LastFinished, All);
     }
 
     /// <summary>The history without its open revision, plus a revision for any changes not yet recorded.</summary>
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
-        var history = All.Where(rev => !rev.IsOpen).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
-        if (!DiffersFromCurrent(LastClosed))
+        var history = All.Where(rev => !rev.IsUnfinished).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
+        if (!DiffersFromCurrent(LastFinished))
             return history;
-        var current = Record(Open ?? new StackRevision
+        var current = Record(Unfinished ?? new StackRevision
         {
             Stack = stack, Namespace = state.Scope!, Meta = ObjectMeta.New(now), Number = NumberAfter(history),
             IsExternal = true,
         });
-        var wasInterrupted = Open is { RollbackTo: null }; // a deployment that its client never finished
+        var wasInterrupted = Unfinished is { RollbackTo: null }; // a deployment that its client never finished
         history.Add(wasInterrupted || Untracked.HasFailedUpdate(current) ? AsFailed(current) : current);
         return history;
 
@@ -104,10 +104,10 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
-        if (Open is not null && Open.RollbackTo == request.RollbackTo)
+        if (Unfinished is not null && Unfinished.RollbackTo == request.RollbackTo)
             return [];
         var history = WithCurrentState(request.Meta.CreatedAt);
-        return Store([.. history, request with { Number = NumberAfter(history), IsOpen = true }]);
+        return Store([.. history, request with { Number = NumberAfter(history), IsUnfinished = true }]);
     }
 
     /// <summary>Closes the revision after the client's last change. Without changes, no revision is stored.</summary>
@@ -115,11 +115,11 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
     public IEnumerable<Change> Finish(StackRevision request)
     {
         // The rollback's revision is no longer open, because another command has begun since.
-        if (request.RollbackTo is not null && Open?.RollbackTo != request.RollbackTo)
+        if (request.RollbackTo is not null && Unfinished?.RollbackTo != request.RollbackTo)
             return [];
-        var history = All.Where(rev => !rev.IsOpen).ToList();
-        var current = Record(Open ?? request with { Number = NumberAfter(history) });
-        if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, current))
+        var history = All.Where(rev => !rev.IsUnfinished).ToList();
+        var current = Record(Unfinished ?? request with { Number = NumberAfter(history) });
+        if (!HaveSameObjects(LastFinished ?? new() { Stack = stack }, current))
             history.Add(WithDeploymentRecord(current));
         else if (history.Count > 0 && IsRetry(history[^1]))
             history[^1] = WithDeploymentRecord(history[^1] with { HasFailed = false, Services = current.Services });
@@ -145,7 +145,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)
                 changes.Add(Change.Create(revision));
             else if (!ReferenceEquals(stored, revision))
-                changes.Add(Change.Create(revision) with { BasedOn = stored.Meta.Version });
+                changes.Add(Change.Create(revision) with { BaseVersion = stored.Meta.Version });
         return changes.Concat(StackRetention.Delete(
             state, stack, [.. All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number)]));
     }
@@ -159,7 +159,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             revisions.SkipLast(1).LastOrDefault(IsKnownGood)?.Number,
             revisions.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
-        var expired = revisions.Where(rev => !rev.IsOpen).SkipLast(MaxKept)
+        var expired = revisions.Where(rev => !rev.IsUnfinished).SkipLast(MaxKept)
             .Where(rev => !rollbackTargets.Contains(rev.Number))
             .Where(rev => rev is not { IsExternal: false, Deployment.IsActive: true });
         return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();

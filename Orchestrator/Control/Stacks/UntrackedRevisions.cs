@@ -44,7 +44,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus: null, Job: null } service)
             return false;
         var tasks = state.TasksOf(service.Id).Values;
-        return tasks.Any(TaskEnds.HasFailed)
+        return tasks.Any(TaskExits.HasFailed)
             && PreviousOf(revision)?.Services.All(other => other.Spec.Name != recorded.Spec.Name) == true
             && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown);
     }

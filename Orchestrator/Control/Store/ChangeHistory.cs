@@ -19,7 +19,7 @@ internal sealed class ChangeHistory
         _lastResult = null;
         foreach (var change in changes)
         {
-            if (change.Kind == ChangeKind.Require)
+            if (change.Kind == ChangeKind.Precondition)
                 continue;
             ref var slot = ref _ring[_next++ % Limit];
             _droppedUpTo = Math.Max(_droppedUpTo, slot.Index);

@@ -30,9 +30,9 @@ public sealed class EventLog
     public static EventLog After(ulong index, DateTimeOffset at) =>
         new(ArraySegment<ClusterEvent>.Empty, EventCursor.After(index), at);
 
-    public static EventLog Of(EventImage image) => new(image.Events.ToArray(), image.LastDropped, image.LastDroppedAt);
+    public static EventLog Of(SerializedEvents serialized) => new(serialized.Events.ToArray(), serialized.LastDropped, serialized.LastDroppedAt);
 
-    public EventImage ToImage() =>
+    public SerializedEvents ToSerialized() =>
         new() { Events = [.. _events], LastDropped = LastDropped, LastDroppedAt = LastDroppedAt };
 
     public EventLog With(IReadOnlyList<ClusterEvent> appended)
@@ -101,7 +101,7 @@ public sealed class EventLog
 
 /// <summary>The events in a snapshot.</summary>
 [MessagePackObject]
-public sealed record EventImage
+public sealed record SerializedEvents
 {
     [Key(0)] public EventCursor LastDropped { get; init; } = EventCursor.Start;
 

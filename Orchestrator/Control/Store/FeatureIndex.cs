@@ -53,7 +53,7 @@ public static class FeatureIndex
 
     private static IEnumerable<T> Find<T>(StateSnapshot state, SortedMap<T> table, string prefix)
     {
-        foreach (var (_, key) in state.Claims.StartingWith(prefix))
+        foreach (var (_, key) in state.IndexEntries.StartingWith(prefix))
             if (table.TryGetValue(key, out var owner)) // a namespace's view omits other namespaces
                 yield return owner;
     }

@@ -31,11 +31,11 @@ public static class FormatRules
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {
-        { Forks.IsEmpty: false } => Formats.Version05,
+        { Restores.IsEmpty: false } => Formats.Version05,
         { HostAccessIgnoredUntil: not null } => Formats.DataSafety,
         { Spec.PrometheusCredentials.Length: > 0 } => Formats.Usage,
         { Spec.Strategy: SchedulingStrategy.Usage } => Formats.Usage,
-        { Rotation: not null } or { Successions.IsEmpty: false } or { TagKey.Length: > 0 } => Formats.Teams,
+        { Rotation: not null } or { CrossSignatures.IsEmpty: false } or { TagKey.Length: > 0 } => Formats.Teams,
         { UnlockKey.Length: > 0 } or { Spec: { AutoLock: true } or { ForceRotate: not 0 } } => Formats.Teams,
         { LastNetwork: not 0 } or { Spec.AddressPools.IsEmpty: false } => Formats.Networks,
         { Spec: { SubnetSize: not Defaults.SubnetSize } or { DataPort: not Defaults.DataPort } } => Formats.Networks,
@@ -48,7 +48,7 @@ public static class FormatRules
         { Description.Networking.FailingRoutes.IsEmpty: false } => Formats.Version05,
         { Description.Networking.UnreachablePeers.IsEmpty: false } => Formats.Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(
-            vol => vol.Identity is { Successor: not null } or { Fork: not null }) => Formats.Version05,
+            vol => vol.Identity is { Successor: not null } or { RestoreId: not null }) => Formats.Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) =>
             Formats.DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => Formats.DataSafety,
@@ -56,7 +56,7 @@ public static class FormatRules
         { Tls: not null } => Formats.Teams,
         { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Formats.Volumes,
         { Description.Volumes: not null } or { Status.IsDataPathDown: true } => Formats.Volumes,
-        { Description.Abilities: not AgentAbilities.None } => Formats.Images,
+        { Description.Capabilities: not AgentCapabilities.None } => Formats.Images,
         { Number: not 0 } or { Description.Networking: not null } => Formats.Networks,
         _ => Formats.Lowest,
     };
@@ -71,7 +71,7 @@ public static class FormatRules
         { IsTombstone: true } => Formats.Version05,
         { Lock: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => Formats.DataSafety,
         { Lock.IsLoading: true } => Formats.DataSafety,
-        { Lock: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Formats.Pods,
+        { Lock: not null } or { IsIncomplete: true } or { StoredDataId.Length: > 0 } => Formats.Pods,
         _ => Formats.Volumes,
     };
 
@@ -87,7 +87,7 @@ public static class FormatRules
 
     internal static int OfBackupRun(BackupRun run) => run switch
     {
-        { CopiesFiles: true } or { UsesScratchService: true } or { FailedIn: not null } => Formats.Version05,
+        { CopiesFiles: true } or { UsesTemporaryService: true } or { FailedIn: not null } => Formats.Version05,
         { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => Formats.Version05,
         { Replica: not null } or { LoadsIntoNewVolume: true } => Formats.DataSafety,
         { Settings: { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
@@ -96,7 +96,7 @@ public static class FormatRules
         _ => Formats.Pods,
     };
 
-    internal static int OfFile(TaskFile file) =>
+    internal static int OfFile(SecretOrConfig file) =>
         file.Driver is not null ? Formats.Plugins : TemplatedFiles.HasPodFields(file) ? Formats.Pods : Formats.Secrets;
 
     internal static int OfGateway(GatewaySettings settings) =>
@@ -105,10 +105,10 @@ public static class FormatRules
     internal static int OfIdentityProvider(IdentityProvider provider) =>
         provider.AddsOfflineScope ? Formats.Version05 : Formats.Teams;
 
-    internal static int OfHook(Hook hook) => hook switch
+    internal static int OfWebhook(EventWebhook webhook) => webhook switch
     {
         { Heartbeat: not null } => Formats.Version05,
-        { Target: not HookTarget.Http } => Formats.Plugins,
+        { Target: not WebhookTarget.Http } => Formats.Plugins,
         _ => Formats.Hooks,
     };
 

@@ -14,7 +14,7 @@ public static class GatewayPorts
 
     /// <summary>The object's keys in the store's port index. Every fixed TCP port is indexed, because the gateway can
     /// be reconfigured to use any port.</summary>
-    public static IEnumerable<string> ClaimsOf(IStoreObject value) =>
+    public static IEnumerable<string> IndexKeysOf(IStoreObject value) =>
         PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
 
     /// <summary>The index key prefixes to scan for objects that may collide with the gateway.</summary>

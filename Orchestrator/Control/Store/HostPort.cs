@@ -19,7 +19,7 @@ public readonly record struct HostPort(PortProtocol Protocol, uint Number, strin
               where port.Mode == PublishMode.Host && port.Published != 0
               where endpoint.Ports.Any(requested => requested is { Mode: PublishMode.Host, Published: 0 }
                   && requested.Target == port.Target && requested.Protocol == port.Protocol)
-              where task.Grant?.Ports.Any(granted => Of(granted).ClashesWith(Of(port))) != true
+              where task.Allocation?.Ports.Any(allocated => Of(allocated).ClashesWith(Of(port))) != true
               select Of(port);
 
     public static HostPort Of(PortConfig port) => new(port.Protocol, port.Published, port.HostIp);

@@ -4,15 +4,15 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>The amount of one resource that the placed tasks of one namespace reserve.</summary>
-/// <param name="Leaving">the part of <paramref name="Held"/> whose tasks are stopping or evicted</param>
-public readonly record struct ReservedAmount(long Held, long Leaving);
+/// <param name="Stopping">the part of <paramref name="Total"/> whose tasks are stopping or evicted</param>
+public readonly record struct ReservedAmount(long Total, long Stopping);
 
 /// <summary>Builds the next snapshot's <see cref="StateSnapshot.Reservations"/>.</summary>
 internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
 {
     private Dictionary<(string Namespace, string Resource), ReservedAmount>? _changes;
 
-    public static bool IsLeaving(ServiceTask task) =>
+    public static bool IsStopping(ServiceTask task) =>
         task.Desired > TaskState.Complete || task.Eviction is { IsGraceful: false };
 
     /// <param name="old">null for a new task</param>
@@ -23,9 +23,9 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
         if (before == after)
             return;
         if (before is { } removed)
-            Add(revisions.Find(removed.Revision)!.Spec, removed.IsLeaving, -1);
+            Add(revisions.Find(removed.Revision)!.Spec, removed.IsStopping, -1);
         if (after is { } added)
-            Add(revisions.Find(added.Revision)!.Spec, added.IsLeaving, +1);
+            Add(revisions.Find(added.Revision)!.Spec, added.IsStopping, +1);
     }
 
     public SortedMap<ReservedAmount> ToImmutable()
@@ -36,33 +36,33 @@ internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
         foreach (var ((ns, resource), change) in _changes)
         {
             var key = $"{ns}/{resource}";
-            var (held, leaving) = stored.GetValueOrDefault(key);
-            if (held + change.Held == 0)
+            var (total, stopping) = stored.GetValueOrDefault(key);
+            if (total + change.Total == 0)
                 next.Remove(key);
             else
-                next[key] = new(held + change.Held, leaving + change.Leaving);
+                next[key] = new(total + change.Total, stopping + change.Stopping);
         }
         return next.ToImmutable();
     }
 
-    private static (ulong Revision, bool IsLeaving)? UseOf(ServiceTask? task) =>
-        task is not null && TaskTable.OccupiesNode(task) ? (task.Revision, IsLeaving(task)) : null;
+    private static (ulong Revision, bool IsStopping)? UseOf(ServiceTask? task) =>
+        task is not null && TaskTable.OccupiesNode(task) ? (task.Revision, IsStopping(task)) : null;
 
-    private void Add(ServiceSpec spec, bool isLeaving, int sign)
+    private void Add(ServiceSpec spec, bool isStopping, int sign)
     {
         if (spec.Template.TotalReservations() is not { } reserved)
             return;
-        Add(spec.Namespace, ResourceNames.Cpu, sign * reserved.NanoCpus, isLeaving);
-        Add(spec.Namespace, ResourceNames.Memory, sign * reserved.MemoryBytes, isLeaving);
+        Add(spec.Namespace, ResourceNames.Cpu, sign * reserved.NanoCpus, isStopping);
+        Add(spec.Namespace, ResourceNames.Memory, sign * reserved.MemoryBytes, isStopping);
         foreach (var generic in reserved.Generic)
-            Add(spec.Namespace, ResourceNames.OfGeneric(generic.Kind), sign * generic.Count, isLeaving);
+            Add(spec.Namespace, ResourceNames.OfGeneric(generic.Kind), sign * generic.Count, isStopping);
     }
 
-    private void Add(string ns, string resource, long amount, bool isLeaving)
+    private void Add(string ns, string resource, long amount, bool isStopping)
     {
         if (amount == 0)
             return;
         ref var sum = ref CollectionsMarshal.GetValueRefOrAddDefault(_changes ??= [], (ns, resource), out _);
-        sum = new(sum.Held + amount, sum.Leaving + (isLeaving ? amount : 0));
+        sum = new(sum.Total + amount, sum.Stopping + (isStopping ? amount : 0));
     }
 }

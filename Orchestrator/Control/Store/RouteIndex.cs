@@ -35,9 +35,9 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
     private const string Routes = "route/";
 
     public static RouteIndex Of(StateSnapshot state) =>
-        new(state.Claims, (table, key) => StoredKinds.Of(table).Find(state.Unscoped, key));
+        new(state.IndexEntries, (table, key) => StoredKinds.Of(table).Find(state.AllNamespaces, key));
 
-    public static bool HasRoutes(StateSnapshot state) => state.Claims.StartingWith(Routes).Any();
+    public static bool HasRoutes(StateSnapshot state) => state.IndexEntries.StartingWith(Routes).Any();
 
     /// <summary>The index key prefix of the services whose domains use the secret.</summary>
     public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
@@ -46,8 +46,8 @@ public sealed class RouteIndex(SortedMap<string> index, Func<Table, string, ISto
     public static IEnumerable<string> IndexKeysOf(Service service)
     {
         if (service.Spec.Endpoint is not null)
-            foreach (var claim in GatewayPorts.ClaimsOf(service))
-                yield return claim;
+            foreach (var indexKey in GatewayPorts.IndexKeysOf(service))
+                yield return indexKey;
         if (!GatewayOptions.Domains.IsSet(service.Spec))
             yield break;
         foreach (var route in GatewayOptions.RoutesOf(service.Spec))

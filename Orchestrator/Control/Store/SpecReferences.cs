@@ -33,7 +33,7 @@ public enum ReferenceKind
     SharedService,
 
     /// <summary>The name or id of a service that must start first, and stops last.</summary>
-    AwaitedService,
+    Dependency,
 
     /// <summary>The URL of a forward authentication service.</summary>
     AuthServer,
@@ -56,7 +56,7 @@ public static class SpecReferences
         ReferenceKind.Volume => VolumesOf(spec).Select(mount => mount.Source),
         ReferenceKind.ServiceAccount => ServiceOptions.ServiceAccount.Of(spec) is { Length: > 0 } name ? [name] : [],
         ReferenceKind.SharedService => Dependencies.Of(spec).Select(source => source.Service),
-        ReferenceKind.AwaitedService => ServiceOptions.DependsOn.Of(spec).Select(dependency => dependency.Service),
+        ReferenceKind.Dependency => ServiceOptions.DependsOn.Of(spec).Select(dependency => dependency.Service),
         ReferenceKind.AuthServer => GatewayOptions.AuthAddressesOf(spec.Labels).Select(address => address.Url),
     };
 
@@ -67,7 +67,7 @@ public static class SpecReferences
         .Where(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch());
 
     /// <summary>Whether the spec refers to this version of a secret or config, by its id or by its name.</summary>
-    public static bool Include(ServiceSpec spec, TaskFile file)
+    public static bool Include(ServiceSpec spec, SecretOrConfig file)
     {
         if (Of(spec, ReferenceKind.FileVersion).Contains(file.Id.Value))
             return true;

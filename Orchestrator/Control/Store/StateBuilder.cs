@@ -15,8 +15,8 @@ internal sealed class StateBuilder
 
     private readonly SortedMapBuilder<string> _names;
     private readonly GroupedMapBuilder<Volume> _volumesByNode;
-    private readonly ClaimTable _claims;
-    private readonly ServiceContents _contents;
+    private readonly IndexBuilder _indexEntries;
+    private readonly ServiceObjectIndex _byService;
     private readonly TaskTable _tasks;
     private TaskStatus? _lastStatus;
 
@@ -27,10 +27,10 @@ internal sealed class StateBuilder
         _tables = new ITableBuilder?[state.Tables.Length];
         _names = state.Names.ToBuilder();
         _volumesByNode = new(state.VolumesByNode);
-        _claims = new ClaimTable(state.Claims);
+        _indexEntries = new IndexBuilder(state.IndexEntries);
         Format = state.Format;
-        _contents = new ServiceContents(state.ByService, changes);
-        _tasks = new TaskTable(state, _contents);
+        _byService = new ServiceObjectIndex(state.ByService, changes);
+        _tasks = new TaskTable(state, _byService);
     }
 
     public int Format { get; set; }
@@ -47,25 +47,25 @@ internal sealed class StateBuilder
     /// <summary>Stores the object, unless another one has its name or one of its unique keys, such as a port.</summary>
     /// <param name="old">the stored object; null if it is new</param>
     /// <param name="meta">replaces the object's metadata</param>
-    public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
+    public Rejection? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
     {
         if (old?.UniqueName != value.UniqueName && !TryRename(table, old, value))
-            return new Refusal(RefusalKind.NameTaken, $"{table}/{value.UniqueName}");
-        if (_claims.Replace(old, value) is { } taken)
-            return new Refusal(RefusalKind.Stale, taken);
+            return new Rejection(RefusalKind.NameTaken, $"{table}/{value.UniqueName}");
+        if (_indexEntries.Replace(old, value) is { } taken)
+            return new Rejection(RefusalKind.Stale, taken);
         if (value is ServiceTask task)
             return PutTask((ServiceTask?)old, task, meta ?? task.Meta);
         if (meta is not null)
             value = value.WithMeta(meta);
         Writable(table).Put(value);
-        _tasks.AddUsage(old as StandaloneContainer, -1);
-        _tasks.AddUsage(value as StandaloneContainer, +1);
+        _tasks.AddAllocation(old as StandaloneContainer, -1);
+        _tasks.AddAllocation(value as StandaloneContainer, +1);
         AddToIndexes(value);
         return null;
     }
 
     /// <summary>Rejects conflicting HTTP routes. Loading skips this check: it must accept all stored state.</summary>
-    public Refusal? CheckRoutes(IStoreObject? old, IStoreObject value)
+    public Rejection? CheckRoutes(IStoreObject? old, IStoreObject value)
     {
         if (Format < Formats.Gateway || value is not (Service or GatewaySettings))
             return null;
@@ -81,40 +81,40 @@ internal sealed class StateBuilder
                 && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
             _ => false,
         };
-        return conflicts ? new Refusal(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;
+        return conflicts ? new Rejection(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;
 
-        RouteIndex Routes() => new(_claims.ToImmutable(), Find);
+        RouteIndex Routes() => new(_indexEntries.ToImmutable(), Find);
 
         IStoreObject? Find(Table table, string key) => TryFind(table, key, out var found) ? found : null;
     }
 
     /// <summary>Loads objects that are ordered parents before children.</summary>
     /// <returns>why they are inconsistent; null on success</returns>
-    public Refusal? Load(ImmutableArray<IStoreObject> objects)
+    public Rejection? Load(ImmutableArray<IStoreObject> objects)
     {
         foreach (var value in objects)
         {
             var table = Change.TableOf(value);
             if (TryFind(table, value.Key, out _))
-                return new Refusal(RefusalKind.Exists, $"{table}/{value.Key}");
-            if (Put(table, null, value) is { } refusal)
-                return refusal;
+                return new Rejection(RefusalKind.Exists, $"{table}/{value.Key}");
+            if (Put(table, null, value) is { } rejection)
+                return rejection;
         }
         return null;
     }
 
     /// <summary>Removes the object, unless it is still in use, as a revision, network or secret can be.</summary>
-    public Refusal? Delete(Table table, IStoreObject stored)
+    public Rejection? Delete(Table table, IStoreObject stored)
     {
         if (IsReferenced(stored))
-            return new Refusal(RefusalKind.InUse, $"{table}/{stored.Key}");
+            return new Rejection(RefusalKind.InUse, $"{table}/{stored.Key}");
         RemoveName(table, stored);
-        _claims.Remove(stored);
+        _indexEntries.Remove(stored);
         if (stored is ServiceTask task)
             _tasks.Remove(task);
         else
             Writable(table).Remove(stored.Key);
-        _tasks.AddUsage(stored as StandaloneContainer, -1);
+        _tasks.AddAllocation(stored as StandaloneContainer, -1);
         RemoveFromIndexes(stored);
         return null;
     }
@@ -126,12 +126,12 @@ internal sealed class StateBuilder
         Tables = BuildTables(),
         Names = _names.ToImmutable(),
         VolumesByNode = _volumesByNode.ToImmutable(),
-        Claims = _claims.ToImmutable(),
-        ByService = _contents.ToImmutable(),
+        IndexEntries = _indexEntries.ToImmutable(),
+        ByService = _byService.ToImmutable(),
         ByNode = _tasks.ByNode,
-        Unplaced = _tasks.Unplaced,
+        Unscheduled = _tasks.Unscheduled,
         DependentTasks = _tasks.DependentTasks,
-        Usage = _tasks.Usage,
+        Allocated = _tasks.Allocated,
         Reservations = _tasks.Reservations,
     };
 
@@ -150,12 +150,12 @@ internal sealed class StateBuilder
     private Node? FindNode(NodeId id) =>
         _tables[(int)Table.Nodes] is { } written ? (Node?)written.Find(id.Value) : _state.Node(id);
 
-    private Refusal? PutTask(ServiceTask? old, ServiceTask task, ObjectMeta meta)
+    private Rejection? PutTask(ServiceTask? old, ServiceTask task, ObjectMeta meta)
     {
         Invariant.Require(old is null || old.ServiceId == task.ServiceId, "a task stays with its service");
-        var content = _contents[task.ServiceId];
-        if (content.Revisions.Find(task.Revision) is not { } revision)
-            return new Refusal(
+        var objects = _byService[task.ServiceId];
+        if (objects.Revisions.Find(task.Revision) is not { } revision)
+            return new Rejection(
                 RefusalKind.Missing, $"{Table.Revisions}/{ServiceRevision.KeyOf(task.ServiceId, task.Revision)}");
         // Reuses the stored ID strings. Otherwise each task would retain the copies from its own log entry.
         var node = task.NodeId is { } id && FindNode(id) is { } known ? known.Id : task.NodeId;
@@ -164,7 +164,7 @@ internal sealed class StateBuilder
             Id = old?.Id ?? task.Id, Meta = meta, ServiceId = revision.ServiceId, NodeId = node,
             Status = Deduplicate(task.Status),
         };
-        _tasks.Put(old, stored, content);
+        _tasks.Put(old, stored, objects);
         return null;
     }
 
@@ -184,13 +184,13 @@ internal sealed class StateBuilder
         if (stored is ServiceRevision revision && IsUsed(revision))
             return true;
         var isUsedByDomain = Format >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
-            && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
+            && _indexEntries.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
         // The claim table also indexes references: each object that refers to this one has a key with this prefix.
-        return isUsedByDomain || (Claim.DeletionBlockingPrefixOf(stored) is { } prefix && _claims.HasAny(prefix));
+        return isUsedByDomain || (IndexKey.DeletionBlockingPrefixOf(stored) is { } prefix && _indexEntries.HasAny(prefix));
     }
 
     private bool IsUsed(ServiceRevision revision) =>
-        _contents[revision.ServiceId].Tasks.Values.Any(task => task.Revision == revision.Number);
+        _byService[revision.ServiceId].Tasks.Values.Any(task => task.Revision == revision.Number);
 
     private void AddToIndexes(IStoreObject value)
     {
@@ -198,8 +198,8 @@ internal sealed class StateBuilder
             _volumesByNode.Open(volume.NodeId.Value)[volume.Key] = volume;
         else if (value is ServiceRevision revision)
         {
-            var content = _contents[revision.ServiceId];
-            content.Revisions = content.Revisions.With(revision);
+            var objects = _byService[revision.ServiceId];
+            objects.Revisions = objects.Revisions.With(revision);
         }
     }
 
@@ -209,8 +209,8 @@ internal sealed class StateBuilder
             _volumesByNode.Open(volume.NodeId.Value).Remove(volume.Key);
         else if (value is ServiceRevision revision)
         {
-            var content = _contents[revision.ServiceId];
-            content.Revisions = content.Revisions.Without(revision.Number);
+            var objects = _byService[revision.ServiceId];
+            objects.Revisions = objects.Revisions.Without(revision.Number);
         }
     }
 

@@ -8,14 +8,14 @@ namespace Orchestrator.Control.Store;
 /// <summary>The whole state at one log index. Immutable, and safe to read from any thread without locks.</summary>
 /// <remarks>
 /// <see cref="In"/> gives the view of one namespace, whose tables, lookups and task lists omit all other namespaces.
-/// Node usage, events and the secondary index (<see cref="Claims"/>) are the same in every view.
+/// Node usage, events and the secondary index (<see cref="IndexEntries"/>) are the same in every view.
 /// </remarks>
 public sealed class StateSnapshot
 {
     private static readonly ImmutableArray<object> EmptyTables =
         [.. StoredKinds.ByTable.Select(kind => kind.EmptyTable)];
 
-    private StateSnapshot? _unscoped;
+    private StateSnapshot? _allNamespaces;
     private Func<IStoreObject, bool>? _isVisible;
 
     public static StateSnapshot Empty { get; } = new();
@@ -24,7 +24,7 @@ public sealed class StateSnapshot
     public string? Scope { get; private set; }
 
     /// <summary>The whole state, for decisions on resources that namespaces share: nodes, subnets and ports.</summary>
-    public StateSnapshot Unscoped => _unscoped ?? this;
+    public StateSnapshot AllNamespaces => _allNamespaces ?? this;
 
     public ulong Index { get; internal init; }
 
@@ -61,9 +61,9 @@ public sealed class StateSnapshot
     public SortedMap<WebUiToken> WebUiTokens => (SortedMap<WebUiToken>)Tables[(int)Table.PageTokens];
 
     /// <summary>Event webhooks.</summary>
-    public SortedMap<Hook> Hooks => (SortedMap<Hook>)Tables[(int)Table.Hooks];
+    public SortedMap<EventWebhook> EventWebhooks => (SortedMap<EventWebhook>)Tables[(int)Table.Hooks];
 
-    public SortedMap<ServiceHook> ServiceHooks => Visible((SortedMap<ServiceHook>)Tables[(int)Table.ServiceHooks]);
+    public SortedMap<DeployWebhook> DeployWebhooks => Visible((SortedMap<DeployWebhook>)Tables[(int)Table.ServiceHooks]);
 
     /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
     public SortedMap<Volume> Volumes => Visible((SortedMap<Volume>)Tables[(int)Table.Volumes]);
@@ -77,27 +77,27 @@ public sealed class StateSnapshot
     /// <summary>Volumes that were created without a node and are not mounted yet, by name.</summary>
     public SortedMap<UnplacedVolume> UnplacedVolumes => (SortedMap<UnplacedVolume>)Tables[(int)Table.UnplacedVolumes];
 
-    /// <summary>The secondary index: maps each address, port or other <see cref="Claim"/> to its owner's key.</summary>
-    public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
+    /// <summary>The secondary index: maps each address, port or other <see cref="IndexKey"/> to its owner's key.</summary>
+    public SortedMap<string> IndexEntries { get; internal init; } = SortedMap<string>.Empty;
 
     public EventLog Events { get; internal set; } = EventLog.Empty;
 
     /// <summary><c>table/lower-case name</c> → key.</summary>
     internal SortedMap<string> Names { get; init; } = SortedMap<string>.Empty;
 
-    internal SortedMap<ServiceContent> ByService { get; init; } = SortedMap<ServiceContent>.Empty;
+    internal SortedMap<ServiceObjects> ByService { get; init; } = SortedMap<ServiceObjects>.Empty;
 
     internal SortedMap<TaskMap> ByNode { get; init; } = SortedMap<TaskMap>.Empty;
 
     public SortedMap<SortedMap<Volume>> VolumesByNode { get; init; } = SortedMap<SortedMap<Volume>>.Empty;
 
-    /// <summary>Tasks that wait for the scheduler, by <see cref="UnplacedKey"/>.</summary>
-    internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
+    /// <summary>Tasks that wait for the scheduler, by <see cref="UnscheduledKey"/>.</summary>
+    internal TaskMap Unscheduled { get; init; } = TaskMap.Empty;
 
     /// <summary>By task ID; see <see cref="DependentTasksOf"/>.</summary>
     public SortedMap<TaskMap> DependentTasks { get; internal init; } = SortedMap<TaskMap>.Empty;
 
-    internal SortedMap<NodeUsage> Usage { get; init; } = SortedMap<NodeUsage>.Empty;
+    internal SortedMap<NodeAllocation> Allocated { get; init; } = SortedMap<NodeAllocation>.Empty;
 
     /// <summary>By <c>NAMESPACE/RESOURCE</c>, with the stored name of the namespace. It has no zero amounts.</summary>
     internal SortedMap<ReservedAmount> Reservations { get; init; } = SortedMap<ReservedAmount>.Empty;
@@ -124,8 +124,8 @@ public sealed class StateSnapshot
         if (ns == Scope)
             return this;
         var view = (StateSnapshot)MemberwiseClone();
-        (view._unscoped, view.Scope) = (Unscoped, ns);
-        view._isVisible = ns.Length == 0 && !Unscoped.HasOtherNamespaces() ? null : view.IsVisible;
+        (view._allNamespaces, view.Scope) = (AllNamespaces, ns);
+        view._isVisible = ns.Length == 0 && !AllNamespaces.HasOtherNamespaces() ? null : view.IsVisible;
         return view;
     }
 
@@ -174,10 +174,10 @@ public sealed class StateSnapshot
         return overlays.IsEmpty && needsIngress && IngressNetwork is { } ingress ? [ingress] : overlays;
     }
 
-    public ServiceRevision? Revision(ServiceId service, ulong number) => ContentOf(service).Revisions.Find(number);
+    public ServiceRevision? Revision(ServiceId service, ulong number) => ObjectsOf(service).Revisions.Find(number);
 
     /// <summary>The service's stored revisions, oldest first.</summary>
-    public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ContentOf(service).Revisions.All;
+    public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ObjectsOf(service).Revisions.All;
 
     /// <summary>The IDs of services that have revisions, including removed ones: revisions are deleted last.</summary>
     public IEnumerable<string> ServicesWithHistory =>
@@ -186,7 +186,7 @@ public sealed class StateSnapshot
     /// <summary>The spec that the task was created from. It is stored as long as the task is.</summary>
     public ServiceSpec SpecOf(ServiceTask task)
     {
-        var revision = Unscoped.Revision(task.ServiceId, task.Revision);
+        var revision = AllNamespaces.Revision(task.ServiceId, task.Revision);
         Invariant.Require(revision is not null, "a task's revision is kept as long as the task");
         return revision.Spec;
     }
@@ -201,7 +201,7 @@ public sealed class StateSnapshot
     /// <summary><c>web.1</c>, or <c>web.NODEID</c> for a task of a global service or job.</summary>
     public string NameOf(ServiceTask task) => $"{SpecOf(task).Name}.{task.PinnedNode?.Value ?? $"{task.Slot}"}";
 
-    public TaskMap TasksOf(ServiceId service) => ContentOf(service).Tasks;
+    public TaskMap TasksOf(ServiceId service) => ObjectsOf(service).Tasks;
 
     public TaskMap TasksOn(NodeId node) => Visible(ByNode.GetValueOrDefault(node.Value, TaskMap.Empty));
 
@@ -212,23 +212,23 @@ public sealed class StateSnapshot
     public TaskMap DependentTasksOf(TaskId task) => DependentTasks.GetValueOrDefault(task.Value, TaskMap.Empty);
 
     /// <summary>Unassigned, unfinished tasks that are desired to run. A service's tasks are adjacent.</summary>
-    public IEnumerable<ServiceTask> UnplacedTasks => Visible(Unplaced).Values;
+    public IEnumerable<ServiceTask> UnscheduledTasks => Visible(Unscheduled).Values;
 
-    public bool HasUnplacedTasks => !Unplaced.IsEmpty;
+    public bool HasUnscheduledTasks => !Unscheduled.IsEmpty;
 
     /// <summary>Counts of the service's resource-holding tasks by node ID. A node may appear more than once.</summary>
     public IEnumerable<KeyValuePair<string, int>> TaskCountsByNode(ServiceId service) =>
-        ContentOf(service).PlacedTasks();
+        ObjectsOf(service).PlacedTasks();
 
     /// <summary>Tasks of the service that failed on a node or were rejected there, as long as they are kept.</summary>
-    public TaskMap FailuresOf(ServiceId service) => ContentOf(service).Failed;
+    public TaskMap FailuresOf(ServiceId service) => ObjectsOf(service).Failed;
 
     /// <summary>By node ID. Nodes without any usage are omitted.</summary>
-    public SortedMap<NodeUsage> UsageByNode => Usage;
+    public SortedMap<NodeAllocation> AllocatedByNode => Allocated;
 
-    public NodeUsage UsageOf(NodeId node) => Usage.GetValueOrDefault(node.Value, NodeUsage.None);
+    public NodeAllocation AllocatedOn(NodeId node) => Allocated.GetValueOrDefault(node.Value, NodeAllocation.None);
 
-    public bool IsUnplaced(ServiceTask task) => Unplaced.ContainsKey(UnplacedKey(task));
+    public bool IsUnscheduled(ServiceTask task) => Unscheduled.ContainsKey(UnscheduledKey(task));
 
     public SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
         Visible((SortedMap<T>)Tables[(int)kind.Table]);
@@ -249,11 +249,11 @@ public sealed class StateSnapshot
 
     internal static string NameKey(Table table, string name) => $"{(int)table}/{name.ToLowerInvariant()}";
 
-    internal static string UnplacedKey(ServiceTask task) => $"{task.ServiceId.Value}/{task.Key}";
+    internal static string UnscheduledKey(ServiceTask task) => $"{task.ServiceId.Value}/{task.Key}";
 
-    private ServiceContent ContentOf(ServiceId service) => _isVisible is null || IsInScope(service)
-        ? ByService.GetValueOrDefault(service.Value, ServiceContent.None)
-        : ServiceContent.None;
+    private ServiceObjects ObjectsOf(ServiceId service) => _isVisible is null || IsInScope(service)
+        ? ByService.GetValueOrDefault(service.Value, ServiceObjects.None)
+        : ServiceObjects.None;
 
     private SortedMap<T> Visible<T>(SortedMap<T> rows) where T : class, IStoreObject =>
         _isVisible is null ? rows : rows.Filtered(_isVisible);
@@ -262,9 +262,9 @@ public sealed class StateSnapshot
     {
         ServiceTask task => IsInScope(task.ServiceId),
         ServiceRevision revision => revision.Spec.Namespace == Scope,
-        ServiceHook hook => IsInScope(hook.ServiceId),
+        DeployWebhook webhook => IsInScope(webhook.ServiceId),
         SwarmNetwork network => network.IsVisibleIn(Scope!),
-        AttachedContainer container => (Unscoped.Network(container.Address.Network)?.Namespace ?? "") == Scope,
+        AttachedContainer container => (AllNamespaces.Network(container.Address.Network)?.Namespace ?? "") == Scope,
         INamespaced owned => owned.Namespace == Scope,
         _ => true,
     };

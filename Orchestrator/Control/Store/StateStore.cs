@@ -44,8 +44,8 @@ public sealed class StateStore : IStateMachine
 
     /// <summary>A dry run: the state that would result from the transaction.</summary>
     /// <returns>the unscoped state, even for a namespace's view; null if the transaction would be rejected</returns>
-    public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Refusal? refusal) =>
-        After(state.Unscoped, state.Index + 1, transaction, out refusal);
+    public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Rejection? rejection) =>
+        After(state.AllNamespaces, state.Index + 1, transaction, out rejection);
 
     /// <summary>Only for a scratch store, which has no log and no watchers.</summary>
     public void Reset(StateSnapshot state) => _current = state;
@@ -53,37 +53,37 @@ public sealed class StateStore : IStateMachine
     internal Applied Apply(ulong index, Transaction transaction)
     {
         var begin = Stopwatch.GetTimestamp();
-        if (After(_current, index, transaction, out var refusal) is { } next)
+        if (After(_current, index, transaction, out var rejection) is { } next)
         {
             next.Events = StoreEvents.After(_current, transaction, next);
             Publish(next, () => _history.Add(index, transaction.Changes));
         }
         StoreInstruments.Applying.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
-        return new Applied(index, refusal);
+        return new Applied(index, rejection);
     }
 
     public Action<IBufferWriter<byte>> CaptureSnapshot()
     {
         var captured = _current;
-        return output => RecordSerializer.Serialize(output, StateImage.Of(captured));
+        return output => RecordSerializer.Serialize(output, SerializedState.Of(captured));
     }
 
     public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
     {
-        var image = RecordSerializer.Deserialize<StateImage>(snapshot);
-        if (image.Format is < 1 or > StateImage.CurrentFormat)
-            throw new InvalidDataException($"snapshot {index} has format {image.Format}; this version supports formats "
-                + $"up to {StateImage.CurrentFormat}: start the version that wrote it, or a newer one");
-        var builder = new StateBuilder(StateSnapshot.Empty, image.Objects.Length)
+        var serialized = RecordSerializer.Deserialize<SerializedState>(snapshot);
+        if (serialized.Format is < 1 or > SerializedState.CurrentFormat)
+            throw new InvalidDataException($"snapshot {index} has format {serialized.Format}; this version supports formats "
+                + $"up to {SerializedState.CurrentFormat}: start the version that wrote it, or a newer one");
+        var builder = new StateBuilder(StateSnapshot.Empty, serialized.Objects.Length)
         {
-            Format = Math.Max(image.Format, Formats.Lowest),
+            Format = Math.Max(serialized.Format, Formats.Lowest),
         };
-        if (builder.Load(image.Objects) is { } refusal)
-            throw new InvalidDataException($"snapshot {index} is not consistent: {refusal.Kind} {refusal.Subject}");
+        if (builder.Load(serialized.Objects) is { } rejection)
+            throw new InvalidDataException($"snapshot {index} is not consistent: {rejection.Kind} {rejection.Subject}");
         var state = builder.Build(index);
-        state.Events = image.Events is { } events
+        state.Events = serialized.Events is { } events
             ? EventLog.Of(events)
-            : EventLog.After(index, image.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
+            : EventLog.After(index, serialized.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
         return () => Publish(state, () => _history.Reset(index));
     }
 
@@ -128,37 +128,37 @@ public sealed class StateStore : IStateMachine
     }
 
     private static StateSnapshot? After(
-        StateSnapshot state, ulong index, Transaction transaction, out Refusal? refusal)
+        StateSnapshot state, ulong index, Transaction transaction, out Rejection? rejection)
     {
         var builder = new StateBuilder(state, transaction.Changes.Length);
         builder.Format = Math.Max(builder.Format, transaction.Format);
         foreach (var change in transaction.Changes)
-            if ((refusal = Check(builder, change, index, out var stored)) is not null
-                || (refusal = ApplyChange(builder, change, stored, index)) is not null)
+            if ((rejection = Check(builder, change, index, out var stored)) is not null
+                || (rejection = ApplyChange(builder, change, stored, index)) is not null)
                 return null;
-        refusal = null;
+        rejection = null;
         return builder.Build(index);
     }
 
-    private static Refusal? Check(StateBuilder builder, Change change, ulong index, out IStoreObject? stored)
+    private static Rejection? Check(StateBuilder builder, Change change, ulong index, out IStoreObject? stored)
     {
         if (!builder.TryFind(change.Table, change.Key, out stored))
-            return change is { Kind: ChangeKind.Put, BasedOn: 0 } ? null : Refused(RefusalKind.Missing, change);
-        if (change.BasedOn == 0)
-            return Refused(RefusalKind.Exists, change);
-        var expected = change.BasedOn == Change.SameTransaction ? index : change.BasedOn;
-        return stored.Meta.Version == expected ? null : Refused(RefusalKind.Stale, change);
+            return change is { Kind: ChangeKind.Put, BaseVersion: 0 } ? null : Reject(RefusalKind.Missing, change);
+        if (change.BaseVersion == 0)
+            return Reject(RefusalKind.Exists, change);
+        var expected = change.BaseVersion == Change.SameTransaction ? index : change.BaseVersion;
+        return stored.Meta.Version == expected ? null : Reject(RefusalKind.Stale, change);
     }
 
-    private static Refusal Refused(RefusalKind kind, Change change) => new(kind, $"{change.Table}/{change.Key}");
+    private static Rejection Reject(RefusalKind kind, Change change) => new(kind, $"{change.Table}/{change.Key}");
 
-    private static Refusal? ApplyChange(
+    private static Rejection? ApplyChange(
         StateBuilder builder, Change change, IStoreObject? stored, ulong index) => change.Kind switch
     {
         ChangeKind.Put when change.Value is { } value => builder.CheckRoutes(stored, value)
             ?? builder.Put(change.Table, stored, value, value.Meta with { Version = index }),
         ChangeKind.Delete => builder.Delete(change.Table, stored!),
-        ChangeKind.Require => null,
+        ChangeKind.Precondition => null,
         _ => throw new InvalidDataException($"log entry {index} contains an unknown kind of change: {change.Kind}"),
     };
 

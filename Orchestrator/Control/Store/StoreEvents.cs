@@ -13,7 +13,7 @@ internal static class StoreEvents
             return EventLog.After(after.Index, at);
         var batch = new EventBatch(before, after, at);
         foreach (var change in FinalChanges(transaction))
-            if (change.Kind != ChangeKind.Require)
+            if (change.Kind != ChangeKind.Precondition)
                 StoredKinds.Of(change.Table).Events?.Emit(batch, change);
         if (transaction.Leader.Length > 0 && after.Nodes.GetValueOrDefault(transaction.Leader) is { } leader)
             EventRules.EmitNewLeader(batch, leader);
@@ -23,9 +23,9 @@ internal static class StoreEvents
     /// <summary>An object that is changed several times has one event.</summary>
     private static ImmutableArray<Change> FinalChanges(Transaction transaction)
     {
-        if (!transaction.Changes.Any(static change => change.BasedOn == Change.SameTransaction))
+        if (!transaction.Changes.Any(static change => change.BaseVersion == Change.SameTransaction))
             return transaction.Changes;
-        return transaction.Changes.Where(change => change.Kind != ChangeKind.Require)
+        return transaction.Changes.Where(change => change.Kind != ChangeKind.Precondition)
             .GroupBy(change => (change.Table, change.Key), (_, same) => same.Last()).ToImmutableArray();
     }
 

@@ -38,8 +38,8 @@ public static class StoredKinds
         Events = EventRules.Lifecycle<Config>(config => config.Name),
     };
 
-    public static readonly StoredKind<Hook> Hooks =
-        new(Table.Hooks, "webhook", Formats.Hooks) { FieldFormat = FormatRules.OfHook };
+    public static readonly StoredKind<EventWebhook> EventWebhooks =
+        new(Table.Hooks, "webhook", Formats.Hooks) { FieldFormat = FormatRules.OfWebhook };
 
     public static readonly StoredKind<Service> Services = new(Table.Services, "service", Formats.Lowest)
     {
@@ -47,7 +47,7 @@ public static class StoredKinds
         Events = EventRules.Services,
     };
 
-    public static readonly StoredKind<ServiceHook> ServiceHooks =
+    public static readonly StoredKind<DeployWebhook> DeployWebhooks =
         new(Table.ServiceHooks, "deploy webhook", Formats.Hooks);
 
     public static readonly StoredKind<Volume> Volumes = new(Table.Volumes, "volume", Formats.Volumes)
@@ -161,7 +161,7 @@ public static class StoredKinds
     /// <summary>In snapshot order, parents before children. Append new kinds.</summary>
     public static readonly ImmutableArray<StoredKind> All =
     [
-        Clusters, Nodes, Networks, Secrets, Configs, Hooks, Services, ServiceHooks, Volumes, Revisions, Tasks,
+        Clusters, Nodes, Networks, Secrets, Configs, EventWebhooks, Services, DeployWebhooks, Volumes, Revisions, Tasks,
         Containers, WebUiTokens, Placements, Standalones, UnplacedVolumes, StandaloneSequences, Namespaces, Roles,
         Users, Access, IdentityProviders, ServiceAccounts, Gateway, Certificates, Acme, AcmeAccounts, InternalCas,
         ServiceNames, VolumeMoves, BackupPolicies, BackupRuns, Autoscalers, Plugins, StackRevisions, PrunedFiles,

@@ -7,11 +7,11 @@ namespace Orchestrator.Control.Store;
 /// pod support can expand those fields.</summary>
 public static class TemplatedFiles
 {
-    public static bool HasPodFields(TaskFile? file) =>
+    public static bool HasPodFields(SecretOrConfig? file) =>
         file is { IsTemplate: true } && TemplateExpander.HasPodFields(Encoding.UTF8.GetString(file.Data.Span));
 
     public static bool UsesPodFields(StateSnapshot state, TaskTemplate template) => template.UsesFiles()
-        && template.AllSecrets().Select(TaskFile? (use) => state.Secrets.GetValueOrDefault(use.Id.Value))
+        && template.AllSecrets().Select(SecretOrConfig? (use) => state.Secrets.GetValueOrDefault(use.Id.Value))
             .Concat(template.AllConfigs().Select(use => state.Configs.GetValueOrDefault(use.Id.Value)))
             .Any(HasPodFields);
 }

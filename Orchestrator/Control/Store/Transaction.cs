@@ -34,8 +34,8 @@ public sealed record Transaction
         Changes =
         [
             .. steps.SelectMany(step => step.Changes)
-                .Where(change => change.BasedOn <= start || change.Kind != ChangeKind.Require)
-                .Select(change => change.BasedOn > start ? change with { BasedOn = Change.SameTransaction } : change),
+                .Where(change => change.BaseVersion <= start || change.Kind != ChangeKind.Precondition)
+                .Select(change => change.BaseVersion > start ? change with { BaseVersion = Change.SameTransaction } : change),
         ],
     };
 }
@@ -46,14 +46,14 @@ public enum ChangeKind
     Delete = 1,
 
     /// <summary>Changes nothing, but rejects the transaction if the object's version has changed.</summary>
-    Require = 2,
+    Precondition = 2,
 }
 
 /// <summary>One change of one object, bound to the version it was decided on.</summary>
 [MessagePackObject]
 public sealed record Change
 {
-    /// <summary>As <see cref="BasedOn"/>: an earlier change of the transaction has written the object.</summary>
+    /// <summary>As <see cref="BaseVersion"/>: an earlier change of the transaction has written the object.</summary>
     public const ulong SameTransaction = ulong.MaxValue;
 
     [Key(0)] public required ChangeKind Kind { get; init; }
@@ -63,7 +63,7 @@ public sealed record Change
     [Key(2)] public required string Key { get; init; }
 
     /// <summary>The object version that the change requires; 0 if the object must not exist yet.</summary>
-    [Key(3)] public ulong BasedOn { get; init; }
+    [Key(3)] public ulong BaseVersion { get; init; }
 
     /// <summary>The new object of a put.</summary>
     [Key(4)] public IStoreObject? Value { get; init; }
@@ -77,15 +77,15 @@ public sealed record Change
         Invariant.Require(value.Meta.Version > 0, "an update is made from a stored object");
         return new()
         {
-            Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version, Value = value,
+            Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version, Value = value,
         };
     }
 
     public static Change Delete(IStoreObject value) =>
-        new() { Kind = ChangeKind.Delete, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version };
+        new() { Kind = ChangeKind.Delete, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version };
 
-    public static Change Require(IStoreObject value) =>
-        new() { Kind = ChangeKind.Require, Table = TableOf(value), Key = value.Key, BasedOn = value.Meta.Version };
+    public static Change Precondition(IStoreObject value) =>
+        new() { Kind = ChangeKind.Precondition, Table = TableOf(value), Key = value.Key, BaseVersion = value.Meta.Version };
 
     public static Table TableOf(IStoreObject value) => StoredKinds.Of(value).Table;
 }

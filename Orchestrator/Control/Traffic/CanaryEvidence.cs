@@ -87,7 +87,7 @@ public sealed record CanaryEvidence(DateTimeOffset Since)
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart
         && (state.Task(restart.Replaces) is { } predecessor
-            ? predecessor.Status.State == TaskState.Failed && TaskEnds.CountsAsFailure(predecessor)
+            ? predecessor.Status.State == TaskState.Failed && TaskExits.CountsAsFailure(predecessor)
             : task.RunningSince is null);
 
     private sealed record NodeTotals(DateTimeOffset At, DateTimeOffset Epoch, ImmutableArray<AttemptCounters> Rows)

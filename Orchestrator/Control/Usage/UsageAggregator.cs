@@ -13,7 +13,7 @@ public sealed class UsageAggregator
     private const int StalePeriods = 3;
 
     private readonly Dictionary<NodeId, Entry> _nodes = [];
-    private readonly TypicalUsage _serviceAverages = new();
+    private readonly AverageUsage _serviceAverages = new();
     private TimeSpan? _averagedAt;
     private object? _checkedServices;
     private bool _hasAutoscaling;
@@ -50,7 +50,7 @@ public sealed class UsageAggregator
             At = now,
             Period = Period,
             Nodes = _nodes.ToDictionary(pair => pair.Key, pair => pair.Value.Sample),
-            Typical = _serviceAverages.Current,
+            Averages = _serviceAverages.Current,
             Requests = SumRequests(),
             HasAllRequests = _nodes.Count > 0 && state.Nodes.Values.All(HasReportedRequests),
         };
@@ -61,7 +61,7 @@ public sealed class UsageAggregator
         if (!ReferenceEquals(_checkedServices, state.Services))
             (_checkedServices, _hasAutoscaling) = (state.Services, UsagePeriods.HasAutoscaling(state));
         Period = UsagePeriods.Next(
-            Period, state.Nodes.Count, state.UsageByNode.Values.Sum(usage => usage.Tasks), _hasAutoscaling);
+            Period, state.Nodes.Count, state.AllocatedByNode.Values.Sum(usage => usage.Tasks), _hasAutoscaling);
     }
 
     private Dictionary<ServiceId, RequestSample> SumRequests()
@@ -84,7 +84,7 @@ public sealed class UsageAggregator
     /// would block scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
-        : node.IsDown || (node.Description.Abilities & (AgentAbilities.Gateway | AgentAbilities.UsageReports)) == 0;
+        : node.IsDown || (node.Description.Capabilities & (AgentCapabilities.Gateway | AgentCapabilities.UsageReports)) == 0;
 
     /// <param name="Period">the reporting period when the report arrived</param>
     private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);

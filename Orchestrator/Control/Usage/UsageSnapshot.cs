@@ -50,7 +50,7 @@ public sealed record UsageSnapshot
         ImmutableDictionary<NodeId, NodeSample>.Empty;
 
     /// <summary>The typical usage of one task of each service.</summary>
-    public IReadOnlyDictionary<ServiceId, UsageRates> Typical { get; init; } =
+    public IReadOnlyDictionary<ServiceId, UsageRates> Averages { get; init; } =
         ImmutableDictionary<ServiceId, UsageRates>.Empty;
 
     public IReadOnlyDictionary<ServiceId, RequestSample> Requests { get; init; } =

@@ -12,7 +12,7 @@ public sealed record UsageTransfer
 
     [Key(2)] public ImmutableArray<TransferredNode> Nodes { get; init; } = [];
 
-    [Key(3)] public ImmutableArray<TransferredTypical> Typical { get; init; } = [];
+    [Key(3)] public ImmutableArray<TransferredAverage> Averages { get; init; } = [];
 
     [Key(4)] public ImmutableArray<RequestSample> Requests { get; init; } = [];
 
@@ -29,8 +29,8 @@ public sealed record UsageTransfer
                 Node = pair.Key, At = pair.Value.At, Report = pair.Value.Report, Prediction = pair.Value.Predicted,
             }),
         ],
-        Typical =
-            [.. snapshot.Typical.Select(pair => new TransferredTypical { Service = pair.Key, Rates = pair.Value })],
+        Averages =
+            [.. snapshot.Averages.Select(pair => new TransferredAverage { Service = pair.Key, Rates = pair.Value })],
         Requests = [.. snapshot.Requests.Values],
         HasAllRequests = snapshot.HasAllRequests,
     };
@@ -41,7 +41,7 @@ public sealed record UsageTransfer
         Period = Period,
         Nodes = Nodes.ToDictionary(
             row => row.Node, row => new NodeSample(row.At, row.Report) { Predicted = row.Prediction }),
-        Typical = Typical.ToDictionary(row => row.Service, row => row.Rates),
+        Averages = Averages.ToDictionary(row => row.Service, row => row.Rates),
         Requests = Requests.ToDictionary(row => row.ServiceId),
         HasAllRequests = HasAllRequests,
     };
@@ -62,7 +62,7 @@ public sealed record TransferredNode
 
 /// <summary>The typical resource usage of one task of a service.</summary>
 [MessagePackObject]
-public sealed record TransferredTypical
+public sealed record TransferredAverage
 {
     [Key(0)] public required ServiceId Service { get; init; }
 

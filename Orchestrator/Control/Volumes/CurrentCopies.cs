@@ -23,15 +23,15 @@ public static class CurrentCopies
         var resolved = new ResolvedVolume { Name = name, EngineName = name };
         // After a cluster restore, the state may lack copies until the nodes have reported their volumes.
         if (PendingReports.IsReportPending(state.Node(node)))
-            return resolved with { Refusal = PendingReports.WaitMessage(state.Node(node)!) };
+            return resolved with { Rejection = PendingReports.WaitMessage(state.Node(node)!) };
         var restoreWait = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
         if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)
-            return resolved with { EngineName = own.EngineName, Refusal = restoreWait ?? RefusalFor(state, own) };
-        return resolved with { Refusal = RefusalWithoutCopy(state, node, name, copies, restoreWait) };
+            return resolved with { EngineName = own.EngineName, Rejection = restoreWait ?? RejectionFor(state, own) };
+        return resolved with { Rejection = RejectionWithoutCopy(state, node, name, copies, restoreWait) };
     }
 
     /// <returns>why a node without an active copy must not mount the volume; empty if it may</returns>
-    private static string RefusalWithoutCopy(
+    private static string RejectionWithoutCopy(
         StateSnapshot state, NodeId node, string name, Volume[] copies, string? restoreWait)
     {
         var wouldMountStaleCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name);
@@ -52,12 +52,12 @@ public static class CurrentCopies
     /// <returns>a warning if the node is older than version 0.4, so that <c>docker run</c> would mount a stale copy;
     /// otherwise null</returns>
     public static string? OlderNodeWarning(Node? node, string name) =>
-        node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.DataSafety)
+        node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.DataSafety)
             ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
                 + "the current copy: upgrade the node"
             : null;
 
-    private static string RefusalFor(StateSnapshot state, Volume copy)
+    private static string RejectionFor(StateSnapshot state, Volume copy)
     {
         if (copy.Lock is { StopsTasks: true } or { IsLoading: true }) // locked by an operation, such as a move
             return $"{VolumeLocks.ReasonOf(copy)}: try again when that has finished";

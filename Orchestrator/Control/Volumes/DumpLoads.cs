@@ -15,34 +15,34 @@ public static class DumpLoads
     /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
     /// <param name="earlier">the copy to replace; null if the volume has no copy yet</param>
     /// <param name="isCreated">false if the Docker volume does not exist yet, so that the first task creates it</param>
-    internal static void Begin(VolumeDraft draft, Volume target, Volume? earlier, bool isCreated)
+    internal static void Begin(VolumeChangeSet changeSet, Volume target, Volume? earlier, bool isCreated)
     {
         var volumeLock = target.Lock! with { IsLoading = true };
-        var loading = VolumeCutover.Complete(draft, target, earlier is null ? [] : [earlier]);
-        draft.Put(loading with { Lock = volumeLock, IsCreated = isCreated, IsLabelled = isCreated });
+        var loading = VolumeCutover.Complete(changeSet, target, earlier is null ? [] : [earlier]);
+        changeSet.Put(loading with { Lock = volumeLock, IsCreated = isCreated, IsLabelled = isCreated });
         if (earlier is not null)
-            draft.PutKeepingGeneration(
+            changeSet.PutKeepingGeneration(
                 earlier with { IsStale = true, Slots = [], Lock = volumeLock, StoredGeneration = earlier.Generation });
     }
 
     /// <summary>Makes the cutover final, and ends the isolation of the tasks that wait for no other dump.</summary>
     /// <returns>changes for the transaction that releases the locks</returns>
     internal static IEnumerable<Change> Complete(
-        StateSnapshot state, VolumeDraft draft, Volume loaded, DateTimeOffset now)
+        StateSnapshot state, VolumeChangeSet changeSet, Volume loaded, DateTimeOffset now)
     {
-        if (EarlierCopyOf(draft, loaded) is { } earlier)
-            draft.Put(draft.WithNextGeneration(earlier));
-        draft.Put(draft.WithNextGeneration(loaded));
+        if (EarlierCopyOf(changeSet, loaded) is { } earlier)
+            changeSet.Put(changeSet.WithNextGeneration(earlier));
+        changeSet.Put(changeSet.WithNextGeneration(loaded));
         return EndIsolation(state, loaded, now);
     }
 
     /// <summary>Rolls back to the earlier copy, deletes the new one, and evicts its still isolated tasks.</summary>
     /// <returns>changes to commit in one transaction with the volume changes in the draft</returns>
-    internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
+    internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
     {
-        VolumeLocks.Release(draft, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
-        if (EarlierCopyOf(draft, loading) is { } earlier)
-            draft.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Lock = null });
+        VolumeLocks.Release(changeSet, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
+        if (EarlierCopyOf(changeSet, loading) is { } earlier)
+            changeSet.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Lock = null });
         return EvictIsolated(state, [loading], now);
     }
 
@@ -54,16 +54,16 @@ public static class DumpLoads
         if (loading.Length == 0)
             return [];
         var now = loading.Max(copy => copy.Meta.UpdatedAt);
-        var draft = new VolumeDraft(state, now);
+        var changeSet = new VolumeChangeSet(state, now);
         foreach (var copy in loading)
         {
-            draft.PutKeepingGeneration(
+            changeSet.PutKeepingGeneration(
                 copy with { IsStale = true, IsIncomplete = true, Slots = [], Lock = null, StoredGeneration = 1 });
-            if (EarlierCopyOf(draft, copy) is { } earlier)
-                draft.PutKeepingGeneration(
+            if (EarlierCopyOf(changeSet, copy) is { } earlier)
+                changeSet.PutKeepingGeneration(
                     earlier with { IsStale = false, Slots = copy.Slots, Lock = null, StoredGeneration = 1 });
         }
-        return draft.Changes.Concat(EvictIsolated(state, loading, now));
+        return changeSet.Changes.Concat(EvictIsolated(state, loading, now));
     }
 
     public static bool IsLoading(Volume copy) => copy is { IsActive: true, Lock.IsLoading: true };
@@ -71,7 +71,7 @@ public static class DumpLoads
     /// <summary>Whether the task's host ports are unpublished while it is isolated. This is possible only for a
     /// container, because a task that runs as a host process binds its ports itself.</summary>
     public static bool HasUnpublishedHostPorts(StateSnapshot state, ServiceTask task) => task.IsIsolated
-        && state.Node(task.NodeId!.Value) is { Description.RunsImages: true }
+        && state.Node(task.NodeId!.Value) is { Description.RunsContainers: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
@@ -80,21 +80,21 @@ public static class DumpLoads
     /// <summary>Jobs, read-only users and dependent services must not start during a load, as isolation only blocks
     /// traffic. Returns the loading copy that the task must wait for, or null.</summary>
     internal static Volume? LoadAwaitedBy(
-        StateSnapshot state, VolumeDraft draft, ServiceTask task, ImmutableArray<VolumeMount> mounts)
+        StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
         var isJob = task.Run > 0;
-        var loading = mounts.Select(mount => draft.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
-        return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts)) ?? DependencyLoad(state, draft, task);
+        var loading = mounts.Select(mount => changeSet.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
+        return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts)) ?? DependencyLoad(state, changeSet, task);
     }
 
     /// <summary>Finds a loading copy of a service whose network or volumes the task shares.</summary>
-    private static Volume? DependencyLoad(StateSnapshot state, VolumeDraft draft, ServiceTask task)
+    private static Volume? DependencyLoad(StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task)
     {
         var spec = state.SpecOf(task);
         foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
             if (state.In(spec.Namespace).ResolveService(dependency.Service) is { } source
                 && VolumeMounts.Of(source.Spec, source.Id, Math.Max(1, task.Slot))
-                    .SelectMany(mount => draft.CopiesOf(mount.Name)).FirstOrDefault(IsLoading) is { } copy)
+                    .SelectMany(mount => changeSet.CopiesOf(mount.Name)).FirstOrDefault(IsLoading) is { } copy)
                 return copy;
         return null;
     }
@@ -109,7 +109,7 @@ public static class DumpLoads
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
         // Without these version checks, two loads that finish concurrently would both leave a shared task isolated.
         foreach (var other in others)
-            yield return Change.Require(other);
+            yield return Change.Precondition(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeCutover, now);
         foreach (var task in IsolatedUsersOf(state, loaded).Where(task => !waiting.Contains(task.Id)))
             yield return Change.Update(HasUnpublishedHostPorts(state, task)
@@ -117,8 +117,8 @@ public static class DumpLoads
                 : task with { IsIsolated = false, Meta = task.Meta.Touched(now) });
     }
 
-    private static Volume? EarlierCopyOf(VolumeDraft draft, Volume loading) =>
-        draft.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Lock.IsLoading: true });
+    private static Volume? EarlierCopyOf(VolumeChangeSet changeSet, Volume loading) =>
+        changeSet.CopiesOf(loading.Name).FirstOrDefault(copy => copy is { IsStale: true, Lock.IsLoading: true });
 
     private static IEnumerable<Change> EvictIsolated(StateSnapshot state, Volume[] copies, DateTimeOffset now) => copies
         .SelectMany(copy => IsolatedUsersOf(state, copy), (copy, task) =>

@@ -64,7 +64,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
 
     /// <summary>Whether the pin's node suits the service. True for a removed node: the service then waits.</summary>
     private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
-        state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, service.Spec);
+        state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, service.Spec);
 
     /// <returns>false if the service is not pinned yet</returns>
     private bool TryKeepPin(ServicePaths service)
@@ -173,7 +173,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     [
         .. state.Nodes.Values
             .Where(node => node.IsSchedulable || (isLocal && node.Id == origin.Id))
-            .Where(node => services.TrueForAll(service => PlacementFit.RejectionOf(node, service.Spec) is null))
+            .Where(node => services.TrueForAll(service => NodeEligibility.RejectionOf(node, service.Spec) is null))
             .OrderBy(node => node.Id != origin.Id),
     ];
 

@@ -11,7 +11,7 @@ public static class HostPathPins
     public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
 
     public static HostPathPin? StoredFor(StateSnapshot state, ServiceSpec spec) =>
-        state.Placements.IsEmpty || spec.Mode.IsPerNode ? null : state.Placements.GetValueOrDefault(KeyOf(spec))?.Pin;
+        state.Placements.IsEmpty || spec.Mode.IsGlobal ? null : state.Placements.GetValueOrDefault(KeyOf(spec))?.Pin;
 
     /// <returns>the stored pin, reduced to the paths that the spec mounts; null if it mounts none of them</returns>
     public static HostPathPin? Of(StateSnapshot state, ServiceSpec spec)

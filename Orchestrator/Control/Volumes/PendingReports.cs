@@ -27,7 +27,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     private HashSet<string> UnrecordedVolumes => field ??=
     [
         .. state.Nodes.Values.Where(VolumeRecovery.AppliesTo)
-            .SelectMany(node => new VolumeRecovery(state.Unscoped, node, now).Decide())
+            .SelectMany(node => new VolumeRecovery(state.AllNamespaces, node, now).Decide())
             .Select(change => change.Value).OfType<Volume>().Select(copy => copy.Name),
     ];
 
@@ -83,7 +83,7 @@ public sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>Whether an unreported node may have a newer copy. A copy that became active before the last restore may
     /// have been replaced after the backup was taken, and its own node may not know that.</summary>
-    private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
+    private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Restores is [.., var restore]
         && copy.Generation < restore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && UnreportedNodes.Length > 0;
 

@@ -60,7 +60,7 @@ public static class PlacementRecords
     public static IEnumerable<Change> Changes(
         StateSnapshot state, IReadOnlyCollection<PlacementRecord> records, DateTimeOffset now)
     {
-        state = state.Unscoped;
+        state = state.AllNamespaces;
         var excess = state.Placements.Count - state.Services.Count - MaxRemovedServiceRecords;
         foreach (var record in records)
             if (state.Placements.GetValueOrDefault(record.Key) is not { } stored)

@@ -32,7 +32,7 @@ public sealed class ServicePaths(ServiceSpec spec, IEnumerable<ProjectPath> path
             if (spec.Endpoint?.Ports.Any(port => port is { Mode: PublishMode.Host, Published: > 0, PublishedEnd: 0 })
                 == true)
                 maxPerNode = 1; // only one task per node can bind a fixed host port
-            return spec.Mode.IsPerNode || (maxPerNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > maxPerNode);
+            return spec.Mode.IsGlobal || (maxPerNode > 0 && AutoscaleOptions.MaxConcurrency(spec) > maxPerNode);
         }
     }
 

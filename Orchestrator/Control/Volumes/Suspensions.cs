@@ -63,7 +63,7 @@ public static class Suspensions
         && !task.Status.State.IsTerminal();
 
     public static bool AreSupportedBy(Node? node) =>
-        node is not null && node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
+        node is not null && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
 
     /// <summary>The copies that the task was suspended for, and that are still active.</summary>
     public static Volume[] CopiesOf(StateSnapshot state, ServiceTask task) =>

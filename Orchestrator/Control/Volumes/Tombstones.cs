@@ -14,7 +14,7 @@ internal static class Tombstones
     /// <param name="requestId">a unique ID for this removal</param>
     /// <returns>version checks on those nodes, to commit together with the pending changes in the draft</returns>
     public static Change[] Add(
-        StateSnapshot state, VolumeDraft draft, string name, string requestId, DateTimeOffset now)
+        StateSnapshot state, VolumeChangeSet changeSet, string name, string requestId, DateTimeOffset now)
     {
         if (state.Format < Formats.Version05)
             return [];
@@ -25,27 +25,27 @@ internal static class Tombstones
         ];
         foreach (var node in nodes)
         {
-            var record = draft.New(name, node, requestId + node.Key);
-            draft.PutKeepingGeneration(draft.WithNextGeneration(record with
+            var record = changeSet.New(name, node, requestId + node.Key);
+            changeSet.PutKeepingGeneration(changeSet.WithNextGeneration(record with
             {
                 EngineName = $"{name}-{record.Id[..8]}", IsTombstone = true, IsStale = true, IsPerNode = true,
-                Removal = requestId,
+                RemovalId = requestId,
             }));
         }
-        return [.. nodes.Select(Change.Require)];
+        return [.. nodes.Select(Change.Precondition)];
     }
 
     /// <returns>the volume's latest tombstone that is newer than the copy; null if there is none</returns>
-    public static Volume? NewerThan(VolumeDraft draft, Volume copy) => draft.CopiesOf(copy.Name)
+    public static Volume? NewerThan(VolumeChangeSet changeSet, Volume copy) => changeSet.CopiesOf(copy.Name)
         .Where(record => record.IsTombstone && record.Generation > copy.Generation).MaxBy(record => record.Generation);
 
     /// <summary>Deletes the tombstone if its node was removed, or is up and has reported its volumes. Call this only
     /// after <see cref="VolumeRecovery"/> has stored that report.</summary>
     /// <param name="node">null if it was removed</param>
-    public static void DeleteIfObsolete(VolumeDraft draft, Volume tombstone, Node? node)
+    public static void DeleteIfObsolete(VolumeChangeSet changeSet, Volume tombstone, Node? node)
     {
         if (node is null || (!node.IsDown && !PendingReports.LacksReport(node)))
-            draft.Delete(tombstone);
+            changeSet.Delete(tombstone);
     }
 
     private static bool ReportsCopyOf(Node node, string name) =>

@@ -10,7 +10,7 @@ public static class VolumeAdoption
     /// stale: their data is kept, but no task mounts them.</summary>
     public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
     {
-        var draft = new VolumeDraft(state, now);
+        var changeSet = new VolumeChangeSet(state, now);
         var uses = (
             from task in state.Tasks.Values
             where VolumeMounts.HasRun(task) && state.Service(task.ServiceId) is not null
@@ -19,33 +19,33 @@ public static class VolumeAdoption
             orderby task.Desired <= TaskState.Complete descending, task.Meta.CreatedAt descending
             select (task, mount)).ToArray();
         foreach (var (task, mount) in uses)
-            Adopt(state, draft, task, mount);
+            Adopt(state, changeSet, task, mount);
         foreach (var (task, mount) in uses)
         {
             if (state.Node(task.NodeId!.Value) is not { } node)
                 continue;
-            var copies = draft.CopiesOf(mount.Name);
+            var copies = changeSet.CopiesOf(mount.Name);
             if (copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
-                draft.Put(draft.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
+                changeSet.Put(changeSet.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
         }
         var newestFirst = state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt);
-        return draft.Changes.Concat(PlacementRecords.AfterStatuses(state, newestFirst, now));
+        return changeSet.Changes.Concat(PlacementRecords.AfterStatuses(state, newestFirst, now));
     }
 
     /// <summary>Records the copy on the task's node, unless the task's replica already has a copy.</summary>
-    internal static void Adopt(StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount)
+    internal static void Adopt(StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, VolumeMount mount)
     {
         var slot = VolumeMounts.SlotOf(state, task);
         if (state.Node(task.NodeId!.Value) is not { } node || state.Service(task.ServiceId) is not { } service)
             return;
-        if (!mount.IsLocalOn(node) || (slot is not null && draft.OfSlot(mount.Name, slot) is not null))
+        if (!mount.IsLocalOn(node) || (slot is not null && changeSet.OfSlot(mount.Name, slot) is not null))
             return;
-        var volume = draft.ActiveOn(mount.Name, node.Id) ?? draft.New(mount.Name, node, task.Key) with
+        var volume = changeSet.ActiveOn(mount.Name, node.Id) ?? changeSet.New(mount.Name, node, task.Key) with
         {
             IsCreated = true,
             IsPerNode = VolumeMounts.IsSharedByReplicas(service.Spec, mount.Mount)
-                || draft.CopiesOf(mount.Name).Any(copy => copy.IsBound),
+                || changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound),
         };
-        draft.Put(slot is null ? volume : volume with { Slots = volume.Slots.Add(slot) });
+        changeSet.Put(slot is null ? volume : volume with { Slots = volume.Slots.Add(slot) });
     }
 }

@@ -72,82 +72,82 @@ public sealed class VolumeController : IController
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
-        var (state, draft) = (context.State, new VolumeDraft(context.State, context.Now));
+        var (state, changeSet) = (context.State, new VolumeChangeSet(context.State, context.Now));
         var node = state.Node(new NodeId(key));
         if (VolumeRecovery.AppliesTo(node)
             && new VolumeRecovery(state, node!, context.Now).Decide() is { IsEmpty: false } recovered)
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
-            Reconcile(state, draft, volume, node);
-        Change[] changes = [.. draft.Changes, .. HostPathPins.AfterRejoin(state, node)];
+            Reconcile(state, changeSet, volume, node);
+        Change[] changes = [.. changeSet.Changes, .. HostPathPins.AfterRejoin(state, node)];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
     }
 
     /// <param name="node">null if it was removed</param>
-    private static void Reconcile(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
+    private static void Reconcile(StateSnapshot state, VolumeChangeSet changeSet, Volume volume, Node? node)
     {
         if (volume.IsTombstone)
-            Tombstones.DeleteIfObsolete(draft, volume, node);
+            Tombstones.DeleteIfObsolete(changeSet, volume, node);
         else if (!VolumeLocks.IsAbandoned(state, volume))
-            ReconcileWithNode(state, draft, volume, node);
+            ReconcileWithNode(state, changeSet, volume, node);
         else if (volume.Lock?.Table == Table.VolumeMoves)
-            VolumeLocks.ReleaseAndKeep(draft, volume); // even a partial copy may be all that is left of the data
+            VolumeLocks.ReleaseAndKeep(changeSet, volume); // even a partial copy may be all that is left of the data
         else
-            VolumeLocks.Release(draft, volume);
+            VolumeLocks.Release(changeSet, volume);
     }
 
     /// <summary>Updates or deletes one record. Checks for a rejoined host first, as it still has the data.</summary>
-    private static void ReconcileWithNode(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
+    private static void ReconcileWithNode(StateSnapshot state, VolumeChangeSet changeSet, Volume volume, Node? node)
     {
         var isNodeLost = node is null or { IsDown: true };
         if (isNodeLost && volume.Lock?.Table == Table.BackupRuns)
             return; // a volume restore is about to replace the copy, or may have to roll back to it
-        if (isNodeLost && FindRejoinedNode(state, draft, volume) is { } rejoined)
+        if (isNodeLost && FindRejoinedNode(state, changeSet, volume) is { } rejoined)
         {
-            draft.Delete(volume);
-            draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
+            changeSet.Delete(volume);
+            changeSet.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
         }
-        else if (WasDeletedThroughDocker(state, draft, volume))
-            draft.Delete(volume);
+        else if (WasDeletedThroughDocker(state, changeSet, volume))
+            changeSet.Delete(volume);
         else if (node is not null)
-            ApplyReport(draft, volume, node);
+            ApplyReport(changeSet, volume, node);
         // The node was removed. A record that a task needs is kept, so that the task waits instead of starting empty.
         else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
-            draft.Delete(volume);
+            changeSet.Delete(volume);
     }
 
     /// <summary>Whether a stale copy was deleted through Docker while an intact active copy exists. Without such a
     /// copy the record is kept: it marks a <c>volume reset</c>, and the engine's disk may only be unmounted.</summary>
-    private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeDraft draft, Volume volume)
+    private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeChangeSet changeSet, Volume volume)
     {
-        if (volume is not { IsStale: true, Lock: null, Removal.Length: 0 }
+        if (volume is not { IsStale: true, Lock: null, RemovalId.Length: 0 }
             || state.Node(volume.NodeId) is not { IsReady: true } node || PendingReports.IsReportPending(node))
             return false;
         var users = new VolumeUsers(state);
         return users.IsMissing(volume) && node.Description.Volumes?.Find(volume.EngineName) is null
-            && draft.CopiesOf(volume.Name).Any(copy => copy.IsActive && copy.IsCreated && !users.IsMissing(copy));
+            && changeSet.CopiesOf(volume.Name).Any(copy => copy.IsActive && copy.IsCreated && !users.IsMissing(copy));
     }
 
     /// <summary>Applies the node's report: the result of a pending removal, or else the label and host name.</summary>
-    private static void ApplyReport(VolumeDraft draft, Volume volume, Node node)
+    private static void ApplyReport(VolumeChangeSet changeSet, Volume volume, Node node)
     {
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
-        var removalResult = inventory?.Removals.FirstOrDefault(removal => removal.Removal == volume.Removal);
+        var removalResult = inventory?.Removals.FirstOrDefault(removal => removal.RemovalId == volume.RemovalId);
         var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the engine's volume is labelled with this ID
         // An existing volume with a non-local driver is not tied to this node, so it needs no record.
         var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
         if (removalResult is { Error.Length: 0 } || isRemote)
-            draft.Delete(volume);
+            changeSet.Delete(volume);
         else if (removalResult is { } result)
-            draft.Put(volume with
+            changeSet.Put(volume with
             {
-                Removal = "",
+                RemovalId = "",
                 Warning = $"volume {volume.DisplayName} was not removed from node {volume.Hostname}: {result.Error}",
-                IsStale = volume.IsStale || draft.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
+                IsStale = volume.IsStale || changeSet.CopiesOf(volume.Name).Any(other => Replaces(other, volume)),
             });
         else if (isLabelled != volume.IsLabelled || volume.Hostname != node.Description.Hostname)
-            draft.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
+            changeSet.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }
 
     /// <summary>Whether tasks began to use the other copy while the removal was pending.</summary>
@@ -156,10 +156,10 @@ public sealed class VolumeController : IController
             || other.Slots.Intersect(removed.Slots).Any());
 
     /// <summary>Finds the volume's host under the new node ID that it got by rejoining or restoring a backup.</summary>
-    private static Node? FindRejoinedNode(StateSnapshot state, VolumeDraft draft, Volume volume) =>
+    private static Node? FindRejoinedNode(StateSnapshot state, VolumeChangeSet changeSet, Volume volume) =>
         state.Nodes.Values.FirstOrDefault(node => node.IsReady && node.Description.Hostname == volume.Hostname
             && node.Description.Volumes?.Find(volume.EngineName)?.Id == volume.Id
-            && !draft.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id && CannotShareNode(copy, volume)));
+            && !changeSet.CopiesOf(volume.Name).Any(copy => copy.NodeId == node.Id && CannotShareNode(copy, volume)));
 
     private static bool CannotShareNode(Volume copy, Volume other) =>
         copy.EngineName == other.EngineName || (copy.IsActive && other.IsActive);

@@ -7,35 +7,35 @@ internal static class VolumeCutover
     /// <summary>Records a locked, incomplete copy under a name that is free in the node's Docker engine. The caller
     /// creates the Docker volume. No task mounts the copy, and <see cref="VolumeLocks.Release"/> deletes it.</summary>
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
-    public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeLock volumeLock)
+    public static Volume Begin(VolumeChangeSet changeSet, string name, Node node, VolumeLock volumeLock)
     {
-        var copy = draft.New(name, node, volumeLock.Operation) with
+        var copy = changeSet.New(name, node, volumeLock.Operation) with
         {
             IsStale = true, IsIncomplete = true, IsLabelled = true, Lock = volumeLock with { StopsTasks = false },
         };
         var inventory = node.Description.Volumes ?? new VolumeInventory();
         var isNameFree = inventory.Covers(name) && inventory.Find(name) is null
-            && !draft.CopiesOf(name).Any(other => other.NodeId == node.Id && other.EngineName == name);
-        return draft.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
+            && !changeSet.CopiesOf(name).Any(other => other.NodeId == node.Id && other.EngineName == name);
+        return changeSet.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
     }
 
     /// <summary>Activates the target copy, which inherits the replicas and data ID of the old copies, and unlocks them
     /// all. Call this only after <see cref="VolumeLocks.Stop"/>, once the old copies' tasks have ended.</summary>
     /// <param name="replaced">the old copies; an active copy on the target's node is replaced too</param>
-    public static Volume Complete(VolumeDraft draft, Volume target, IEnumerable<Volume> replaced)
+    public static Volume Complete(VolumeChangeSet changeSet, Volume target, IEnumerable<Volume> replaced)
     {
-        var oldCopies = replaced.Append(draft.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
+        var oldCopies = replaced.Append(changeSet.ActiveOn(target.Name, target.NodeId)).OfType<Volume>()
             .DistinctBy(copy => copy.Key).ToArray();
         foreach (var copy in oldCopies)
-            draft.Put(copy with { IsStale = true, Slots = [], Lock = null });
+            changeSet.Put(copy with { IsStale = true, Slots = [], Lock = null });
         // A bound copy pins all tasks that mount the volume to its node, like a local PersistentVolume.
         var isBound = oldCopies.Any(copy => copy.IsBound)
-            || (oldCopies.Length == 0 && !draft.CopiesOf(target.Name).Any(copy => copy.IsActive));
-        return draft.Put(target with
+            || (oldCopies.Length == 0 && !changeSet.CopiesOf(target.Name).Any(copy => copy.IsActive));
+        return changeSet.Put(target with
         {
             IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Lock = null,
             Slots = [.. oldCopies.SelectMany(copy => copy.Slots).Distinct()],
-            Origin = oldCopies.FirstOrDefault()?.DataId ?? "",
+            StoredDataId = oldCopies.FirstOrDefault()?.LineageId ?? "",
         });
     }
 }

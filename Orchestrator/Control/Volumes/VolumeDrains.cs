@@ -18,7 +18,7 @@ internal static class VolumeDrains
 
     /// <summary>The task uses the network or volumes of another task that stays.</summary>
     private static bool SharesWithKeptTask(StateSnapshot state, Node node, ServiceTask task) =>
-        (task.Grant?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner
+        (task.Allocation?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner
             && KeepsTask(state, node, owner));
 
     private static bool ReplacesTaskEvictedForVolume(StateSnapshot state, Node node, ServiceTask task) =>

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <param name="Changes">to be committed together with the changes in the <see cref="VolumeDraft"/></param>
+/// <param name="Changes">to be committed together with the changes in the <see cref="VolumeChangeSet"/></param>
 /// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed; otherwise null</param>
 internal sealed record LockStopResult(ImmutableArray<Change> Changes, string? Waiting);
 
@@ -46,26 +46,26 @@ public static class VolumeLocks
     }
 
     /// <summary>Locks the copies without stopping their tasks. Check <see cref="ReasonOf"/> first.</summary>
-    internal static void Lock(VolumeDraft draft, IEnumerable<Volume> copies, VolumeLock volumeLock)
+    internal static void Lock(VolumeChangeSet changeSet, IEnumerable<Volume> copies, VolumeLock volumeLock)
     {
         foreach (var copy in copies)
-            draft.Put(copy with { Lock = volumeLock with { StopsTasks = false } });
+            changeSet.Put(copy with { Lock = volumeLock with { StopsTasks = false } });
     }
 
     /// <summary>Locks the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
     /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
-    internal static LockStopResult Stop(StateSnapshot state, VolumeDraft draft, IReadOnlyList<Volume> copies,
+    internal static LockStopResult Stop(StateSnapshot state, VolumeChangeSet changeSet, IReadOnlyList<Volume> copies,
         VolumeLock volumeLock, StopCause cause, DateTimeOffset now)
     {
-        var gate = new AvailabilityGate(state, now);
+        var budgets = new DisruptionCheck(state, now);
         ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];
-        if (StopPermit.Request(gate, users, cause, out var reason) is not { } permit)
+        if (StopPermit.Request(budgets, users, cause, out var reason) is not { } permit)
             return new([], reason);
         var stopping = volumeLock with { StopsTasks = true };
         foreach (var copy in copies)
-            draft.Put(copy with { Lock = stopping });
+            changeSet.Put(copy with { Lock = stopping });
         return new(
-            [.. gate.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
+            [.. budgets.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>Whether the replica is unavailable because a lock has stopped this task or its predecessor.</summary>
@@ -97,14 +97,14 @@ public static class VolumeLocks
         })).Concat(DumpLoads.UndoUnfinished(state));
 
     /// <summary>Unlocks the copy. If it is incomplete (only partly written), it is also marked for deletion.</summary>
-    internal static Volume Release(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    internal static Volume Release(VolumeChangeSet changeSet, Volume copy) => changeSet.Put(copy with
     {
         Lock = null,
-        Removal = copy is { IsIncomplete: true, Removal.Length: 0 } ? $"incomplete/{copy.Id}" : copy.Removal,
+        RemovalId = copy is { IsIncomplete: true, RemovalId.Length: 0 } ? $"incomplete/{copy.Id}" : copy.RemovalId,
     });
 
     /// <summary>Unlocks a move's copy and keeps it even if incomplete: it may be the only remaining data.</summary>
-    internal static Volume ReleaseAndKeep(VolumeDraft draft, Volume copy) => draft.Put(copy with
+    internal static Volume ReleaseAndKeep(VolumeChangeSet changeSet, Volume copy) => changeSet.Put(copy with
     {
         Lock = null,
         Warning = !copy.IsIncomplete ? copy.Warning
@@ -115,13 +115,13 @@ public static class VolumeLocks
 
     /// <summary>Whether the operation that locked the copy has finished or was deleted.</summary>
     public static bool IsAbandoned(StateSnapshot state, Volume copy) => copy.Lock is { } volumeLock
-        && StoredKinds.Of(volumeLock.Table).Find(state.Unscoped, volumeLock.Operation)
+        && StoredKinds.Of(volumeLock.Table).Find(state.AllNamespaces, volumeLock.Operation)
             is null or IVolumeOperation { IsFinished: true };
 
     /// <summary>The task mounts the copy itself, or gets it from another task by <c>--volumes-from</c>.</summary>
     private static bool Uses(StateSnapshot state, ServiceTask task, Volume copy) =>
         VolumeMounts.Of(state, task).Any(mount => mount.Name == copy.Name)
-        || (task.Grant?.Shared ?? []).Any(shared => SharesVolumesOf(state, task, shared)
+        || (task.Allocation?.Shared ?? []).Any(shared => SharesVolumesOf(state, task, shared)
             && state.Task(shared.TaskId) is { } owner && Uses(state, owner, copy));
 
     private static bool SharesVolumesOf(StateSnapshot state, ServiceTask task, SharedTask shared) =>

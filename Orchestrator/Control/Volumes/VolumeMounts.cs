@@ -56,7 +56,7 @@ public static class VolumeMounts
 
     /// <summary>Several tasks of the service may mount a volume of the same name at the same time.</summary>
     public static bool IsSharedByReplicas(ServiceSpec spec, Mount mount) =>
-        spec.Mode.IsPerNode || (AutoscaleOptions.MaxConcurrency(spec) > 1 && !IsPerSlot(mount));
+        spec.Mode.IsGlobal || (AutoscaleOptions.MaxConcurrency(spec) > 1 && !IsPerSlot(mount));
 
     /// <summary>The replica's name, as listed in <see cref="Volume.Slots"/>; null for a global service.</summary>
     public static string? SlotOf(StateSnapshot state, ServiceTask task) =>

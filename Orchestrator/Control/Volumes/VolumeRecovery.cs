@@ -13,7 +13,7 @@ namespace Orchestrator.Control.Volumes;
 /// are listed in its slots, such as <c>db.1</c>.</remarks>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
-    private readonly VolumeDraft _table = new(state, now);
+    private readonly VolumeChangeSet _table = new(state, now);
     private readonly SortedDictionary<string, Change> _evictions = new(StringComparer.Ordinal);
 
     public static bool AppliesTo(Node? node) => node is { IsDown: false, Description.Volumes: { } inventory }
@@ -42,8 +42,8 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     /// <summary>Whether another restore of this cluster, such as a test, wrote the copy before its host joined this
     /// cluster. The copy's generation cannot be trusted then, so only a user may activate the copy.</summary>
-    private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.Fork is { } fork
-        && !state.Cluster!.Forks.Any(known => known.Id == fork) && !WasClusterMemberAt(identity.Generation);
+    private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.RestoreId is { } restoreId
+        && !state.Cluster!.Restores.Any(known => known.Id == restoreId) && !WasClusterMemberAt(identity.Generation);
 
     private bool WasClusterMemberAt(long unixMilliseconds) =>
         node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
@@ -55,13 +55,13 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private Volume ReportedCopy(Node host, EngineVolume volume, VolumeIdentity identity) =>
         _table.New(identity.Name, host, "") with
         {
-            Id = identity.Id, EngineName = volume.Name, Origin = identity.Origin, Slots = identity.Slots,
+            Id = identity.Id, EngineName = volume.Name, StoredDataId = identity.StoredDataId, Slots = identity.Slots,
             StoredGeneration = identity.Generation, IsStale = identity.IsStale, IsPerNode = identity.IsPerNode,
             IsIncomplete = identity.IsIncomplete, IsCreated = true, IsLabelled = volume.Id == identity.Id,
         };
 
     private bool IsBeingRemoved(Volume copy) =>
-        _table.CopiesOf(copy.Name).Any(stored => stored.Key == copy.Key && stored.Removal.Length > 0);
+        _table.CopiesOf(copy.Name).Any(stored => stored.Key == copy.Key && stored.RemovalId.Length > 0);
 
     /// <summary>Merges the successor that a stale copy names. If the cluster state was lost just after the cutover of a
     /// move or restore, the successor's own node may not have updated its identity file yet.</summary>
@@ -91,11 +91,11 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
         // Keep a pending removal unless it is older than the copy, in which case the node would reject it.
-        if (existing is { Removal.Length: > 0 } && existing.Generation >= copy.Generation)
+        if (existing is { RemovalId.Length: > 0 } && existing.Generation >= copy.Generation)
             return;
         _table.PutKeepingGeneration(copy with
         {
-            Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
+            Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], RemovalId = $"{tombstone.RemovalId}/{copy.Id}",
         });
     }
 
@@ -139,7 +139,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     /// <summary>Whether the record is a pending removal of this copy. Compares IDs, because the removal may belong to
     /// an older volume with the same name.</summary>
     private bool IsRemovalOf(Volume stored, Volume copy) =>
-        stored.Removal.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
+        stored.RemovalId.Length > 0 && (stored.Id == copy.Id || state.Format < Formats.Version05);
 
     /// <summary>Whether <c>volume reset</c> marked a record as stale after the copy became active. Ignores records that
     /// were added as stale: a failover also marks the old copy as stale after it activates the new one.</summary>
@@ -153,7 +153,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     {
         var mountingTasks = VolumeLocks.UsersOf(state, stored);
         // Only some replicas have failed over to a copy with different data, so the record keeps its other slots.
-        if (stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && stored.DataId != copy.DataId)
+        if (stored.IsPerNode && copy.IsPerNode && stored.NodeId != copy.NodeId && stored.LineageId != copy.LineageId)
         {
             Evict(mountingTasks.Where(task => copy.Slots.Contains(state.NameOf(task))), copy);
             _table.PutKeepingGeneration(stored with { Slots = stored.Slots.RemoveRange(copy.Slots) });

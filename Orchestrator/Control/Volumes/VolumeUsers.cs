@@ -24,13 +24,13 @@ public sealed class VolumeUsers(StateSnapshot state)
     /// inventory is inconclusive, and gives false.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
         && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
-        && node.Abilities.HasFlag(AgentAbilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
+        && node.Capabilities.HasFlag(AgentCapabilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 
     /// <summary>A pending task will use the volume if it is bound like a local PersistentVolume, if it has the data of
     /// the task's replica (slot), or if the service is global.</summary>
     private bool WillUse(ServiceTask task, Volume volume) => VolumeMounts.SlotOf(state, task) is { } slot
-        && (volume.IsBound || volume.Slots.Contains(slot) || state.SpecOf(task).Mode.IsPerNode);
+        && (volume.IsBound || volume.Slots.Contains(slot) || state.SpecOf(task).Mode.IsGlobal);
 
     /// <summary>Placeholder tasks for a cron job, which needs its volumes between its runs too.</summary>
     private static IEnumerable<ServiceTask> NextRunOf(Service service) =>

@@ -15,7 +15,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
 {
     private readonly string _displayName = EngineNames.DisplayName(name);
     private readonly VolumeUsers _users = new(state);
-    private readonly VolumeDraft _draft = new(state, now);
+    private readonly VolumeChangeSet _changeSet = new(state, now);
 
     /// <summary>Requests the deletion of the data. Each record is removed once its node has confirmed that.</summary>
     /// <param name="node">null: on all nodes</param>
@@ -24,61 +24,61 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <param name="force">also deletes the volume of a service that a user has scaled to 0</param>
     public IEnumerable<Change> Remove(Node? node, bool onlyStale, string? incomplete = null, bool force = false)
     {
-        var copies = _draft.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
+        var copies = _changeSet.CopiesOf(name).Where(copy => node is null || copy.NodeId == node.Id)
             .Where(copy => IsSelected(copy, onlyStale, incomplete)).ToArray();
-        if (_draft.CopiesOf(name).Count == 0)
+        if (_changeSet.CopiesOf(name).Count == 0)
             throw VolumeErrors.NotFound(name);
         if (copies.Length == 0)
             throw StorageException.Missing($"volume {_displayName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
-        var needs = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
-        if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
-            throw StorageException.InUse(refusal);
-        foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
+        var references = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
+        if (copies.Select(references.RejectionFor).FirstOrDefault(text => text is not null) is { } rejection)
+            throw StorageException.InUse(rejection);
+        foreach (var copy in copies.Where(copy => copy.RemovalId.Length == 0))
             RequestRemoval(copy);
         // After a cluster restore, nodes may have copies that the state does not list. Tombstones delete those too.
         // None are added while a service needs the volume, because the state may list only its stale copies.
         var removesAllCopies = node is null && !onlyStale && incomplete is null;
-        var asBoundCopy = copies[0] with { IsStale = false, IsPerNode = false, Removal = "" };
-        var addsTombstones = removesAllCopies && !needs.ServicesOf(asBoundCopy).Any();
-        var conditions = addsTombstones ? Tombstones.Add(state, _draft, name, requestId, now) : [];
-        return [.. conditions, .. _draft.Changes];
+        var asBoundCopy = copies[0] with { IsStale = false, IsPerNode = false, RemovalId = "" };
+        var addsTombstones = removesAllCopies && !references.ServicesOf(asBoundCopy).Any();
+        var conditions = addsTombstones ? Tombstones.Add(state, _changeSet, name, requestId, now) : [];
+        return [.. conditions, .. _changeSet.Changes];
     }
 
     /// <summary>Makes the next task start on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
-        VolumeErrors.RequireUnlocked(_draft.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(_changeSet.CopiesOf(name));
         // A volume that was created by hand has no record yet, but tasks wait for it too, so record it as stale.
-        if (_draft.CopiesOf(name).Count == 0)
+        if (_changeSet.CopiesOf(name).Count == 0)
             foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
-                _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
-        if (_draft.CopiesOf(name).Count == 0)
+                _changeSet.Put(_changeSet.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
+        if (_changeSet.CopiesOf(name).Count == 0)
             throw VolumeErrors.NotFound(name);
         var replaced = CopiesToReplace();
         MarkStale(replaced);
-        return [.. _draft.Changes, .. Evictions(replaced)];
+        return [.. _changeSet.Changes, .. Evictions(replaced)];
     }
 
     /// <summary>Makes the next task start on the copy that exists on this node. No data is deleted.</summary>
     /// <param name="chosen">the Docker name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
-        VolumeErrors.RequireUnlocked(_draft.CopiesOf(name));
+        VolumeErrors.RequireUnlocked(_changeSet.CopiesOf(name));
         var target = RequireTarget(node, chosen);
-        var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var active = _changeSet.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         // The target pins all tasks, unless the active copies belong to individual replicas.
         var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
         var replaced = SupersededBy(target, isBound, active).Union(active.Where(copy => copy.NodeId == node.Id))
             .Where(copy => copy.Key != target.Key).ToArray();
         MarkStale(replaced);
-        _draft.PutKeepingGeneration(_draft.WithNextGeneration(target) with
+        _changeSet.PutKeepingGeneration(_changeSet.WithNextGeneration(target) with
         {
             IsStale = false, IsPerNode = !isBound, IsCreated = true, IsLabelled = false, IsIncomplete = false,
             Warning = "",
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
         });
-        return [.. _draft.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
+        return [.. _changeSet.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
     }
 
     private static bool IsSelected(Volume copy, bool onlyStale, string? incomplete) => incomplete is not null
@@ -93,9 +93,9 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     private void RequestRemoval(Volume copy)
     {
         if (state.Node(copy.NodeId) is not { } host)
-            _draft.Delete(copy);
-        else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
-            _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
+            _changeSet.Delete(copy);
+        else if (host.Description.Capabilities.HasFlag(AgentCapabilities.Volumes))
+            _changeSet.Put(copy with { RemovalId = $"{requestId}/{copy.Id}", Warning = "" });
         else // version 0.2 or earlier
             throw StorageException.Conflict($"volume {_displayName} is on node {copy.Hostname}, which cannot "
                 + "remove volumes: it needs this version of swarmnet");
@@ -112,7 +112,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// <returns>the chosen copy, or else the best complete one, among those that exist on the node</returns>
     private Volume RequireTarget(Node node, string chosen)
     {
-        var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+        var target = _changeSet.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
             .Append(NewRecordFor(node, chosen)).Where(copy => Exists(node, copy.EngineName))
             .Where(copy => chosen.Length > 0 ? copy.EngineName == chosen : !IsRecordedAsIncomplete(copy))
             // First choice: an active copy that is marked as missing but exists, because a user has just restored it.
@@ -120,7 +120,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         if (target is null && chosen.Length > 0)
             throw StorageException.Missing(
                 $"volume {_displayName} has no copy {chosen} on node {node.Description.Hostname}");
-        if (target is not { Removal.Length: 0 })
+        if (target is not { RemovalId.Length: 0 })
             throw StorageException.Conflict($"node {node.Description.Hostname} has no local volume {_displayName}: "
                 + "create it there with docker volume create" + (name == _displayName ? "" : $" {name}")
                 + ", and copy the data into it first");
@@ -128,18 +128,18 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     }
 
     private bool IsRecordedAsIncomplete(Volume copy) =>
-        _draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete);
+        _changeSet.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete);
 
     /// <summary>Version 0.2 and earlier report no inventory, so the volume is assumed to exist.</summary>
     private static bool Exists(Node node, string engineName) =>
-        node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
+        node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes)
             ? node.Description.Volumes?.Find(engineName) is { IsLocal: true }
-            : node.Description.RunsImages;
+            : node.Description.RunsContainers;
 
     /// <summary>Creates a record for a copy that was created by hand, or that a restored state lacks.</summary>
     private Volume NewRecordFor(Node node, string engineName)
     {
-        var copy = _draft.New(name, node, requestId) with { IsStale = true };
+        var copy = _changeSet.New(name, node, requestId) with { IsStale = true };
         var belongsToVolume = node.Description.Volumes?.Find(engineName)?.CopyOf == name;
         return belongsToVolume ? copy with { EngineName = engineName } : copy;
     }
@@ -148,7 +148,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
     /// that healthy replicas keep their data.</summary>
     private Volume[] CopiesToReplace()
     {
-        var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
+        var active = _changeSet.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         var unavailable = active.Where(copy => _users.IsMissing(copy)
             || (PinsTasks(copy) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
         return unavailable.Length == 0
@@ -167,7 +167,7 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
                 + (running.Length > 1 ? $" and {running.Length - 1} more" : "")
                 + ": remove the service or scale it to 0 first");
         foreach (var copy in copies)
-            _draft.Put(copy with { IsStale = true, Slots = [] });
+            _changeSet.Put(copy with { IsStale = true, Slots = [] });
     }
 
     /// <summary>
@@ -181,6 +181,6 @@ public sealed class VolumeWrites(StateSnapshot state, string name, string reques
         var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
             .OfType<Node>().Where(node => node.IsDown);
         return users.Select(task => Change.Update(permit.Evict(task, $"volume {_displayName} was reset")))
-            .Concat(down.Select(Change.Require));
+            .Concat(down.Select(Change.Precondition));
     }
 }

@@ -38,7 +38,7 @@ public sealed class WriterGate
             return false;
         // A task's node and sources are final only once it is Ready (prepared, but not started) on a live node. It is
         // blocked until then, also because a predecessor's lost node may return in the meantime.
-        var isUnprepared = task.Status.State < TaskState.Ready || NodeFitness.IsNodeLost(_state, task);
+        var isUnprepared = task.Status.State < TaskState.Ready || NodeEviction.IsNodeLost(_state, task);
         return isUnprepared || PredecessorOf(task, awaited) is not null;
     }
 
@@ -54,7 +54,7 @@ public sealed class WriterGate
     /// <returns>a predecessor whose node is reachable, or may not have fenced it yet; null if there is none</returns>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
-        .FirstOrDefault(old => !NodeFitness.IsNodeLost(_state, old) || NodeFitness.MayStillRun(_state, old));
+        .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
 
     private IEnumerable<ServiceTask> ConflictingWriters(ServiceTask task) =>
         from source in SourcesOf(task)
@@ -85,7 +85,7 @@ public sealed class WriterGate
     {
         var slots = active.Select(task => task.SlotKey).ToHashSet();
         return tasks.Where(task => !slots.Contains(task.SlotKey))
-            .Concat(TasksOfRemovedServices(state.Unscoped)) // all namespaces share the host's paths
+            .Concat(TasksOfRemovedServices(state.AllNamespaces)) // all namespaces share the host's paths
             .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
             .Where(MayRun);
     }

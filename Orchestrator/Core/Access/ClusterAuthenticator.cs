@@ -18,7 +18,7 @@ public sealed class ClusterAuthenticator : IAuthenticator
             : Caller.Anonymous);
     }
 
-    public Task DenyAsync(HttpContext http, Caller caller) => ClusterCall.RefuseAsync(
+    public Task DenyAsync(HttpContext http, Caller caller) => ClusterCall.RejectAsync(
         http, StatusCodes.Status403Forbidden, (http.RequiredPermission()?.Kind, caller.Node) switch
         {
             ("raft-link", _) => "",

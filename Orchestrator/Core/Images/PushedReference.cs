@@ -33,7 +33,7 @@ public static class PushedReference
 
     /// <summary>The engine's name for an image. Each pushed version gets its own tag: a loaded image has no registry
     /// digest, and its ID depends on the engine's image store.</summary>
-    public static string InEngine(string image)
+    public static string EngineNameOf(string image)
     {
         if (TryParse(image, out var pushed))
             return $"{ImageName.NamesOf(image)[0]}:swarmnet-{pushed.Digest.AsSpan(Algorithm.Length, ContentDigits)}";

@@ -30,14 +30,14 @@ internal sealed class RegistrySession(
     public Task<RegistryResponse> GetAsync(string path, ImmutableArray<string> types, CancellationToken ct) =>
         RequestAsync(HttpMethod.Get, path, types, async response => response.IsSuccessStatusCode
             ? new RegistryResponse(await ReadAsync(response, ct), response.Content.Headers.ContentType?.MediaType)
-            : throw await RefusalAsync(response, ct), ct);
+            : throw await ReadErrorAsync(response, ct), ct);
 
     /// <returns>the manifest's descriptor; null if a GET is needed to get it, or to get the error message</returns>
     public Task<RegistryImage?> HeadAsync(string path, CancellationToken ct) =>
         RequestAsync(HttpMethod.Head, path, ImageManifest.ManifestMediaTypes, async response =>
         {
             if (response.StatusCode == HttpStatusCode.Unauthorized)
-                throw await RefusalAsync(response, ct);
+                throw await ReadErrorAsync(response, ct);
             var digest = response.Headers.TryGetValues("Docker-Content-Digest", out var values) ? values.First() : "";
             var content = response.Content.Headers;
             return response.IsSuccessStatusCode && ImageName.IsDigest(digest)
@@ -106,7 +106,7 @@ internal sealed class RegistrySession(
         request.Headers.UserAgent.Add(UserAgent);
         using var response = await http.SendAsync(request, ct);
         if (!response.IsSuccessStatusCode)
-            throw await RefusalAsync(response, ct);
+            throw await ReadErrorAsync(response, ct);
         using var json = JsonDocument.Parse(await ReadAsync(response, ct));
         foreach (var name in (string[])["token", "access_token"])
             if (json.RootElement.TryGetProperty(name, out var token) && token.GetString() is { Length: > 0 } text)
@@ -150,7 +150,7 @@ internal sealed class RegistrySession(
         return body.GetBuffer().AsMemory(0, (int)body.Length);
     }
 
-    private async Task<RegistryException> RefusalAsync(HttpResponseMessage response, CancellationToken ct)
+    private async Task<RegistryException> ReadErrorAsync(HttpResponseMessage response, CancellationToken ct)
     {
         var status = (int)response.StatusCode;
         var reason = status switch

@@ -20,7 +20,7 @@ public static class LabelNames
     public const string Slots = "swarmnet.slots";
 
     /// <summary>Marks a container that is never started. The value is its purpose.</summary>
-    public const string Inert = "swarmnet.inert";
+    public const string Placeholder = "swarmnet.inert";
 
     // Only in API responses, among a node's engine labels or a task's labels.
     public const string DiskFull = "swarmnet.disk-full";
@@ -82,12 +82,12 @@ public static class LabelNames
     [
         NetworkError, Runtime, RuntimeError, Version, RestartFailures, RestartNotBefore, RestartReplaces, Slot,
         ClusterId, TaskId, NetworkId, VolumeId, PendingNetworks, Tty, AttachOption, StandaloneId, DiskFull,
-        DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Inert, VolumeDiskPressure,
+        DiskPressure, Namespace, Service, PodContainer, MemoryPressure, Placeholder, VolumeDiskPressure,
     ];
 }
 
-/// <summary>The values of the label <see cref="LabelNames.Inert"/>.</summary>
-public static class InertPurposes
+/// <summary>The values of the label <see cref="LabelNames.Placeholder"/>.</summary>
+public static class PlaceholderPurposes
 {
     public const string ImagePin = "image";
     public const string LogSettings = "log-settings";

@@ -14,7 +14,7 @@ public static class ActivationOptions
         Flag = "--autoscale-idle",
         Help = "Time without requests after which a service with --autoscale min=0 is scaled to zero",
         RequiredFormat = Formats.Usage,
-        RequiredNetworkAbility = AgentAbilities.Activation,
+        RequiredNetworkCapability = AgentCapabilities.Activation,
         Conflict = spec => RequireMinZero(Idle!, spec),
     };
 
@@ -25,7 +25,7 @@ public static class ActivationOptions
         Flag = "--autoscale-hold-timeout",
         Help = "Time that a request waits for a task of a service with --autoscale min=0",
         RequiredFormat = Formats.Usage,
-        RequiredNetworkAbility = AgentAbilities.Activation,
+        RequiredNetworkCapability = AgentCapabilities.Activation,
         Conflict = spec => RequireMinZero(HoldTimeout!, spec),
     };
 
@@ -34,7 +34,7 @@ public static class ActivationOptions
         Flag = "--autoscale-hold-limit",
         Help = "Requests that may wait for a task of a service with --autoscale min=0, per node",
         RequiredFormat = Formats.Usage,
-        RequiredNetworkAbility = AgentAbilities.Activation,
+        RequiredNetworkCapability = AgentCapabilities.Activation,
         Conflict = spec => RequireMinZero(HoldLimit!, spec),
     };
 
@@ -56,7 +56,7 @@ public static class ActivationOptions
 
     /// <summary>Whether the node's proxy would refuse the requests for a service without tasks.</summary>
     public static bool CannotHold(Node? node) => node is { IsDown: false, Description.Networking: not null }
-        && !node.Description.Abilities.HasFlag(AgentAbilities.Activation);
+        && !node.Description.Capabilities.HasFlag(AgentCapabilities.Activation);
 
     /// <returns>why the spec cannot have a minimum of 0, or null</returns>
     public static string? ConflictOf(ServiceSpec spec)

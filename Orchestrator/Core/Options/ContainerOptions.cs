@@ -17,7 +17,7 @@ public static class ContainerOptions
         ActiveWhen = group => group is not null,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static readonly ServiceOption<bool> RunAsNonRoot = new("swarmnet.run-as-non-root", Switch, "false")
@@ -27,7 +27,7 @@ public static class ContainerOptions
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
         Conflict = spec => ContainerUser.IsRoot(spec.Template.Container.User)
             ? "label swarmnet.run-as-non-root: the container's user is root: choose another user"
             : null,
@@ -40,7 +40,7 @@ public static class ContainerOptions
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static ImmutableArray<ServiceOption> All { get; } = [FsGroup, RunAsNonRoot, ExpandsVariables];

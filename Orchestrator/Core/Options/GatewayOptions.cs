@@ -32,7 +32,7 @@ public static class GatewayOptions
         Flag = "--domain",
         Help = "Domain to serve over HTTPS on every node: shop.example.com, *.example.com or example.com/api=8080",
         RequiredFormat = Formats.Gateway,
-        RequiredNetworkAbility = AgentAbilities.Gateway,
+        RequiredNetworkCapability = AgentCapabilities.Gateway,
     };
 
     public static readonly ServiceOption<int?> Port = new("swarmnet.domain.port", Optional(Count(1, 65535)))
@@ -141,41 +141,41 @@ public static class GatewayOptions
             : [];
 
     public static IEnumerable<string> PasswordFilesOf(IReadOnlyDictionary<string, string> labels) =>
-        ScopedOptions.ValuesOf(labels, BasicAuth).Where(name => name.Length > 0);
+        RouteOverrides.ValuesOf(labels, BasicAuth).Where(name => name.Length > 0);
 
     /// <summary>The names of the configs that contain the domains' error and maintenance pages.</summary>
     public static IEnumerable<string> ConfigsOf(IReadOnlyDictionary<string, string>? labels) =>
         labels?.ContainsKey(Domains.Label) == true
-            ? ScopedOptions.ValuesOf(labels, RouteOptions.ErrorPages).SelectMany(pages => pages)
+            ? RouteOverrides.ValuesOf(labels, RouteOptions.ErrorPages).SelectMany(pages => pages)
                 .Select(page => page.Config)
-                .Union(ScopedOptions.ValuesOf(labels, RouteOptions.MaintenancePage), StringComparer.OrdinalIgnoreCase)
+                .Union(RouteOverrides.ValuesOf(labels, RouteOptions.MaintenancePage), StringComparer.OrdinalIgnoreCase)
                 .Where(name => name.Length > 0)
             : [];
 
     public static IEnumerable<AuthAddress> AuthAddressesOf(IReadOnlyDictionary<string, string> labels) =>
         labels.ContainsKey(Domains.Label)
-            ? ScopedOptions.ValuesOf(labels, RouteOptions.ForwardAuth).OfType<AuthAddress>().Distinct()
+            ? RouteOverrides.ValuesOf(labels, RouteOptions.ForwardAuth).OfType<AuthAddress>().Distinct()
             : [];
 
     public static ImmutableSortedDictionary<string, string> RenameSecrets(
         ImmutableSortedDictionary<string, string> labels, Func<string, string> rename)
     {
-        labels = ScopedOptions.Rewrite(labels, BasicAuth, rename);
-        return ScopedOptions.Rewrite(labels, Certificates, names => string.Join(',', names.Select(rename)));
+        labels = RouteOverrides.Rewrite(labels, BasicAuth, rename);
+        return RouteOverrides.Rewrite(labels, Certificates, names => string.Join(',', names.Select(rename)));
     }
 
     public static ImmutableSortedDictionary<string, string> RenameConfigs(
         ImmutableSortedDictionary<string, string> labels, Func<string, string> rename)
     {
-        labels = ScopedOptions.Rewrite(labels, RouteOptions.MaintenancePage, rename);
-        return ScopedOptions.Rewrite(labels, RouteOptions.ErrorPages, pages => string.Join(
+        labels = RouteOverrides.Rewrite(labels, RouteOptions.MaintenancePage, rename);
+        return RouteOverrides.Rewrite(labels, RouteOptions.ErrorPages, pages => string.Join(
             ',', pages.Select(page => page.Status > 0 ? $"{page.Status}={rename(page.Config)}" : rename(page.Config))));
     }
 
     /// <summary>Renames the authentication services that are named without a namespace.</summary>
     public static ImmutableSortedDictionary<string, string> RenameServices(
         ImmutableSortedDictionary<string, string> labels, Func<string, string> rename) =>
-        ScopedOptions.Rewrite(labels, RouteOptions.ForwardAuth, address => address!.Renamed(rename));
+        RouteOverrides.Rewrite(labels, RouteOptions.ForwardAuth, address => address!.Renamed(rename));
 
     /// <summary>Whether the tasks are on the ingress network only because the service has a domain.</summary>
     public static bool JoinsIngressOnlyForDomain(ServiceSpec spec) =>

@@ -81,7 +81,7 @@ public static class GatewayRules
         if (FirstDuplicate(headerNames, StringComparer.OrdinalIgnoreCase) is { } repeated)
             return $"header {repeated} is listed twice in {GatewayOptions.Headers.Label}: list it once, with its "
                 + "values separated by commas";
-        if (ScopedOptions.IsSetOn(spec, DomainName.Any, GatewayOptions.BasicAuth)
+        if (RouteOverrides.IsSetOn(spec, DomainName.Any, GatewayOptions.BasicAuth)
             && GatewayOptions.Tls.Of(spec) != TlsMode.Off && domains.Any(route => route.Host == DomainName.Any))
             return "the domain * is served over plain HTTP, where passwords would be unencrypted: name the hosts";
         if (GatewayOptions.StripPrefix.Of(spec) && domains.All(route => route.Path.Length == 0))

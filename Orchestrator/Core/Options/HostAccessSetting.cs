@@ -7,27 +7,27 @@ public static class HostAccessSetting
 {
     public const string Flag = "--allow-host-access";
 
-    private static readonly (AgentAbilities Ability, string Name)[] All =
+    private static readonly (AgentCapabilities Ability, string Name)[] All =
     [
-        (AgentAbilities.AllowsPrivileged, "privileged"), (AgentAbilities.AllowsDevices, "devices"),
-        (AgentAbilities.AllowsHostPid, "host-pid"),
+        (AgentCapabilities.AllowsPrivileged, "privileged"), (AgentCapabilities.AllowsDevices, "devices"),
+        (AgentCapabilities.AllowsHostPid, "host-pid"),
     ];
 
     /// <param name="text">comma-separated values of the daemon's setting</param>
     /// <exception cref="FormatException">a value is unknown</exception>
-    public static AgentAbilities Parse(string text) => text.Split(',', StringSplitOptions.TrimEntries).Aggregate(
-        AgentAbilities.None,
+    public static AgentCapabilities Parse(string text) => text.Split(',', StringSplitOptions.TrimEntries).Aggregate(
+        AgentCapabilities.None,
         (all, name) => Array.Find(All, known => known.Name == name) is { Name: not null } found
             ? all | found.Ability
             : throw new FormatException("expected privileged, devices or host-pid"));
 
-    public static AgentAbilities RequiredBy(IReadOnlyDictionary<string, string> labels) =>
-        labels.Count == 0 ? AgentAbilities.None
-        : (ServiceOptions.Privileged.Read(labels) ? AgentAbilities.AllowsPrivileged : 0)
-            | (ServiceOptions.Devices.Read(labels).IsEmpty ? 0 : AgentAbilities.AllowsDevices)
-            | (ServiceOptions.HostPid.Read(labels) ? AgentAbilities.AllowsHostPid : 0);
+    public static AgentCapabilities RequiredBy(IReadOnlyDictionary<string, string> labels) =>
+        labels.Count == 0 ? AgentCapabilities.None
+        : (ServiceOptions.Privileged.Read(labels) ? AgentCapabilities.AllowsPrivileged : 0)
+            | (ServiceOptions.Devices.Read(labels).IsEmpty ? 0 : AgentCapabilities.AllowsDevices)
+            | (ServiceOptions.HostPid.Read(labels) ? AgentCapabilities.AllowsHostPid : 0);
 
     /// <returns>the values of the daemon's setting for these abilities; empty if there are none</returns>
-    public static string Format(AgentAbilities abilities) =>
-        string.Join(',', All.Where(known => abilities.HasFlag(known.Ability)).Select(known => known.Name));
+    public static string Format(AgentCapabilities capabilities) =>
+        string.Join(',', All.Where(known => capabilities.HasFlag(known.Ability)).Select(known => known.Name));
 }

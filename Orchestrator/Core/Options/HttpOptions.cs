@@ -18,7 +18,7 @@ public static class HttpOptions
         Flag = "--http-port",
         Help = "Port that serves HTTP or gRPC; calls to it from other services go through the mesh",
         RequiredFormat = Formats.Gateway,
-        RequiredNetworkAbility = AgentAbilities.Gateway,
+        RequiredNetworkCapability = AgentCapabilities.Gateway,
     };
 
     public static readonly ServiceOption<TimeSpan> Timeout = new(

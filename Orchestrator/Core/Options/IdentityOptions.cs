@@ -25,7 +25,7 @@ public static class IdentityOptions
         ActiveWhen = text => text.Length > 0,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
         Conflict = SubdomainProblem,
     };
 

@@ -67,8 +67,8 @@ public static class NetworkPolicyOptions
         Flag = "--allow-from",
         Help = "Service that may call this one, as [NAMESPACE/]SERVICE[:PORT], *:PORT or none; all others are refused",
         RequiredFormat = Formats.Gateway,
-        RequiredAbility = AgentAbilities.Gateway,
-        RequiredNetworkAbility = AgentAbilities.Gateway,
+        RequiredCapability = AgentCapabilities.Gateway,
+        RequiredNetworkCapability = AgentCapabilities.Gateway,
         Conflict = NoneConflict,
     };
 
@@ -106,8 +106,8 @@ public static class NetworkPolicyOptions
         Help = $"Rate at which each task may {verb}, from 100kbit to 10gbit; 0 removes the limit",
         ActiveWhen = rate => rate > 0,
         RequiredFormat = Formats.Gateway,
-        RequiredAbility = AgentAbilities.Gateway,
-        RequiredNetworkAbility = AgentAbilities.Gateway,
+        RequiredCapability = AgentCapabilities.Gateway,
+        RequiredNetworkCapability = AgentCapabilities.Gateway,
     };
 
     /// <summary>Only units that end in "bit": <c>20M</c> and <c>20mbps</c> mean bytes to some tools.</summary>

@@ -6,8 +6,8 @@ namespace Orchestrator.Core.Options;
 public static class OptionRules
 {
     /// <summary>The abilities that an agent of this version reports because it implements every option.</summary>
-    public static AgentAbilities SupportedAbilities => ServiceOptions.All.Aggregate(
-        AgentAbilities.None, (all, option) => all | option.RequiredAbility | option.RequiredNetworkAbility);
+    public static AgentCapabilities SupportedCapabilities => ServiceOptions.All.Aggregate(
+        AgentCapabilities.None, (all, option) => all | option.RequiredCapability | option.RequiredNetworkCapability);
 
     /// <returns>the first error, or null if all options are valid</returns>
     public static string? Validate(ServiceSpec spec)
@@ -42,25 +42,25 @@ public static class OptionRules
 
     /// <param name="revision">the task's revision, which supplies the options that replace tasks</param>
     /// <param name="current">the service's current spec, which supplies all other options</param>
-    public static AgentAbilities RequiredAbilities(ServiceSpec revision, ServiceSpec current)
+    public static AgentCapabilities RequiredCapabilities(ServiceSpec revision, ServiceSpec current)
     {
-        var required = AgentAbilities.None;
+        var required = AgentCapabilities.None;
         foreach (var option in Active(revision))
-            required |= option.ReplacesTasks ? option.RequiredAbility : AgentAbilities.None;
+            required |= option.ReplacesTasks ? option.RequiredCapability : AgentCapabilities.None;
         foreach (var option in Active(current))
-            required |= option.ReplacesTasks ? AgentAbilities.None : option.RequiredAbility;
+            required |= option.ReplacesTasks ? AgentCapabilities.None : option.RequiredCapability;
         foreach (var container in revision.Template.PodContainers())
             foreach (var option in Active(revision.ViewOf(container)))
-                required |= container.Options.ContainsKey(option.Label) ? option.RequiredAbility : AgentAbilities.None;
+                required |= container.Options.ContainsKey(option.Label) ? option.RequiredCapability : AgentCapabilities.None;
         return required;
     }
 
     /// <summary>The label of an option that requires one of the abilities, or null. Active ones come first.</summary>
-    public static string? LabelRequiring(AgentAbilities abilities, ServiceSpec spec)
+    public static string? LabelRequiring(AgentCapabilities capabilities, ServiceSpec spec)
     {
-        if (abilities != AgentAbilities.None)
+        if (capabilities != AgentCapabilities.None)
             foreach (var option in Active(spec).Concat(ServiceOptions.All))
-                if ((option.RequiredAbility & abilities) != 0)
+                if ((option.RequiredCapability & capabilities) != 0)
                     return option.Label;
         return null;
     }

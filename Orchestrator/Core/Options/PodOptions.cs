@@ -14,7 +14,7 @@ public static class PodOptions
         ActiveWhen = name => name != "main",
         ReplacesTasks = false,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static readonly ServiceOption<bool> SharesPid = new("swarmnet.share-pid", Switch, "false")
@@ -24,7 +24,7 @@ public static class PodOptions
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static readonly ServiceOption<string> PreStop = new("swarmnet.pre-stop", CommandLine())
@@ -34,7 +34,7 @@ public static class PodOptions
         ActiveWhen = text => text.Length > 0,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static readonly ServiceOption<TimeSpan> PreStopSleep = new("swarmnet.pre-stop-sleep", Duration(), "0s")
@@ -44,7 +44,7 @@ public static class PodOptions
         ActiveWhen = time => time > TimeSpan.Zero,
         ReplacesTasks = true,
         RequiredFormat = Formats.Pods,
-        RequiredAbility = AgentAbilities.Pods,
+        RequiredCapability = AgentCapabilities.Pods,
     };
 
     public static ImmutableArray<ServiceOption> All { get; } = [MainName, SharesPid, PreStop, PreStopSleep];

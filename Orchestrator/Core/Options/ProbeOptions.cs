@@ -68,8 +68,8 @@ public sealed class ProbeOptions
                 Help = help,
                 ReplacesTasks = true,
                 RequiredFormat = isRole ? Formats.DataSafety : since,
-                RequiredAbility = isRole ? AgentAbilities.RoleProbes : AbilityOf(since),
-                RequiredNetworkAbility = isRole ? AgentAbilities.RoleProbes : AgentAbilities.None,
+                RequiredCapability = isRole ? AgentCapabilities.RoleProbes : CapabilityOf(since),
+                RequiredNetworkCapability = isRole ? AgentCapabilities.RoleProbes : AgentCapabilities.None,
                 Conflict = Conflict,
             };
     }
@@ -119,8 +119,8 @@ public sealed class ProbeOptions
         return null;
     }
 
-    private static AgentAbilities AbilityOf(int format) =>
-        format == Formats.Lifecycle ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods;
+    private static AgentCapabilities CapabilityOf(int format) =>
+        format == Formats.Lifecycle ? AgentCapabilities.ProbesAndFencing : AgentCapabilities.Pods;
 
     private string? Conflict(ServiceSpec spec)
     {

@@ -8,11 +8,11 @@ namespace Orchestrator.Core.Options;
 public static class RouteOptions
 {
     public const int Format = Formats.DataSafety;
-    public const AgentAbilities Ability = AgentAbilities.DataSafety;
+    public const AgentCapabilities Capability = AgentCapabilities.DataSafety;
 
     private const int MaxHeaders = 100;
     private const int MaxPages = 10;
-    private const int MaxScopedOptions = 500;
+    private const int MaxOverrides = 500;
 
     public static readonly ServiceOption<AuthAddress?> ForwardAuth = new(
         "swarmnet.domain.forward-auth", new OptionType<AuthAddress?>("url", AuthAddress.Parse))
@@ -20,7 +20,7 @@ public static class RouteOptions
         Flag = "--domain-forward-auth",
         Help = "Service that must approve each request, as http://SERVICE:PORT/PATH; an empty value removes it",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
+        RequiredNetworkCapability = Capability,
     };
 
     public static readonly ServiceOption<ImmutableArray<string>> AuthHeaders = new(
@@ -33,8 +33,8 @@ public static class RouteOptions
         Flag = "--domain-forward-auth-header",
         Help = "Header that tasks receive from the authentication service and never from a client, such as Remote-User",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
-        Conflict = ScopedOptions.Problem,
+        RequiredNetworkCapability = Capability,
+        Conflict = RouteOverrides.Problem,
     };
 
     public static readonly ServiceOption<string> SignIn = new(
@@ -43,8 +43,8 @@ public static class RouteOptions
         Flag = "--domain-forward-auth-signin",
         Help = "URL to redirect to when the authentication service responds with 401; an empty value removes it",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
-        Conflict = ScopedOptions.Problem,
+        RequiredNetworkCapability = Capability,
+        Conflict = RouteOverrides.Problem,
     };
 
     public static readonly ServiceOption<ImmutableArray<GatewayHeader>> RequestHeaders = new(
@@ -57,7 +57,7 @@ public static class RouteOptions
         Flag = "--domain-request-header",
         Help = "Request header to set, as 'NAME: VALUE'; an empty value removes the header",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
+        RequiredNetworkCapability = Capability,
     };
 
     public static readonly ServiceOption<bool> Compress = new("swarmnet.domain.compress", Switch, "false")
@@ -65,7 +65,7 @@ public static class RouteOptions
         Flag = "--domain-compress",
         Help = "Compress text responses with Brotli or gzip",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
+        RequiredNetworkCapability = Capability,
         ActiveWhen = isOn => isOn,
     };
 
@@ -74,7 +74,7 @@ public static class RouteOptions
         Flag = "--domain-backend-tls",
         Help = "Connect to the tasks with TLS, without verifying their certificates",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
+        RequiredNetworkCapability = Capability,
         ActiveWhen = isOn => isOn,
     };
 
@@ -85,7 +85,7 @@ public static class RouteOptions
         Flag = "--domain-error-page",
         Help = "Config with an HTML page for the statuses 502, 503 and 504, or for one status: 404=CONFIG",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
+        RequiredNetworkCapability = Capability,
     };
 
     public static readonly ServiceOption<string> MaintenancePage = new(
@@ -94,27 +94,27 @@ public static class RouteOptions
         Flag = "--domain-maintenance-page",
         Help = "Config with an HTML page that all requests receive with status 503; an empty value removes it",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
+        RequiredNetworkCapability = Capability,
     };
 
-    public static readonly ServiceOption<ImmutableArray<ScopedOption>> Scoped = new(
-        "swarmnet.domain.option", ScopedOption.ListType(MaxScopedOptions))
+    public static readonly ServiceOption<ImmutableArray<RouteOverride>> Overrides = new(
+        "swarmnet.domain.option", RouteOverride.ListType(MaxOverrides))
     {
         Flag = "--domain-option",
         Help = "A --domain-* option for one host or path: '/admin basic-auth=users' or 'example.com/api no-compress'",
         RequiredFormat = Format,
-        RequiredNetworkAbility = Ability,
-        Conflict = ScopedOptions.Problem,
+        RequiredNetworkCapability = Capability,
+        Conflict = RouteOverrides.Problem,
     };
 
     public static ServiceOption[] All =>
-        [ForwardAuth, AuthHeaders, SignIn, RequestHeaders, Compress, BackendTls, ErrorPages, MaintenancePage, Scoped];
+        [ForwardAuth, AuthHeaders, SignIn, RequestHeaders, Compress, BackendTls, ErrorPages, MaintenancePage, Overrides];
 
-    /// <summary>The options that <see cref="Scoped"/> can set.</summary>
+    /// <summary>The options that <see cref="Overrides"/> can set.</summary>
     public static ServiceOption[] PerRoute =>
     [
         GatewayOptions.AllowedClients, GatewayOptions.BasicAuth, GatewayOptions.Headers, GatewayOptions.HttpsRedirect,
-        GatewayOptions.StickyCookie, GatewayOptions.StripPrefix, .. All.Where(option => option != Scoped),
+        GatewayOptions.StickyCookie, GatewayOptions.StripPrefix, .. All.Where(option => option != Overrides),
     ];
 
     public static IEnumerable<ServiceOption> ActiveIn(IReadOnlyDictionary<string, string>? labels) =>

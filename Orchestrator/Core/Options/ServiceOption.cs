@@ -33,10 +33,10 @@ public abstract class ServiceOption(string label)
     public int RequiredFormat { get; init; }
 
     /// <summary>Tasks are placed only on nodes whose agent version supports this feature.</summary>
-    public AgentAbilities RequiredAbility { get; init; }
+    public AgentCapabilities RequiredCapability { get; init; }
 
     /// <summary>The option cannot be enabled until all nodes with cluster networking have this ability.</summary>
-    public AgentAbilities RequiredNetworkAbility { get; init; }
+    public AgentCapabilities RequiredNetworkCapability { get; init; }
 
     /// <summary>Checks an active option against the rest of the spec. Returns an error message or null.</summary>
     public Func<ServiceSpec, string?>? Conflict { get; init; }

@@ -104,7 +104,7 @@ public static class ServiceOptions
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
         RequiredFormat = Formats.Lifecycle,
-        RequiredAbility = AgentAbilities.ProbesAndFencing,
+        RequiredCapability = AgentCapabilities.ProbesAndFencing,
         Conflict = ExclusiveServices.Conflict,
     });
 
@@ -152,7 +152,7 @@ public static class ServiceOptions
         // Version 0.1 pulls missing images anyway.
         ActiveWhen = policy => policy != PullPolicy.Missing,
         RequiredFormat = Formats.Images,
-        RequiredAbility = AgentAbilities.PullPolicies,
+        RequiredCapability = AgentCapabilities.PullPolicies,
     });
 
     public static readonly ServiceOption<DockerSocketMode> DockerSocket = Add<DockerSocketMode>(new(
@@ -166,7 +166,7 @@ public static class ServiceOptions
         Help = "What a mount of /var/run/docker.sock gives the tasks",
         ReplacesTasks = true,
         RequiredFormat = Formats.Standalones,
-        RequiredAbility = AgentAbilities.TaskSockets,
+        RequiredCapability = AgentCapabilities.TaskSockets,
         ActiveWhen = mode => mode != DockerSocketMode.Cluster,
     });
 
@@ -242,7 +242,7 @@ public static class ServiceOptions
         Help = "List tasks in DNS (tasks.NAME, dnsrr) before they are ready",
         ActiveWhen = isOn => isOn,
         RequiredFormat = Formats.Volumes,
-        RequiredNetworkAbility = AgentAbilities.PublishNotReady,
+        RequiredNetworkCapability = AgentCapabilities.PublishNotReady,
     });
 
     // Jobs

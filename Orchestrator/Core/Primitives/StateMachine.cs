@@ -35,13 +35,13 @@ public interface IProposer
 }
 
 /// <summary>The result of a committed command: accepted, or rejected as a whole without effect.</summary>
-public readonly record struct Applied(ulong Index, Refusal? Refusal)
+public readonly record struct Applied(ulong Index, Rejection? Rejection)
 {
-    public bool Accepted => Refusal is null;
+    public bool Accepted => Rejection is null;
 }
 
 /// <param name="Subject">which object, as <c>table/key</c></param>
-public sealed record Refusal(RefusalKind Kind, string Subject);
+public sealed record Rejection(RefusalKind Kind, string Subject);
 
 public enum RefusalKind
 {

@@ -13,7 +13,7 @@ public enum BackupFault
     WrongPassphrase,
 
     /// <summary>The file is truncated.</summary>
-    CutShort,
+    Truncated,
 
     /// <summary>The file was modified or corrupted.</summary>
     Changed,

@@ -82,7 +82,7 @@ public sealed class BackupKey : IDisposable
         return new BackupKey(header, key);
     }
 
-    public static BackupException Truncated() => new(BackupFault.CutShort,
+    public static BackupException Truncated() => new(BackupFault.Truncated,
         "the backup is truncated: its end is missing. Copy it again from its source");
 
     public static BackupException Corrupted(string reason) => new(BackupFault.Changed,

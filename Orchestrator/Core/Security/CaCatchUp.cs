@@ -13,13 +13,13 @@ namespace Orchestrator.Core.Security;
 public static class CaCatchUp
 {
     /// <param name="find">returns the node with that id, if there is one</param>
-    /// <exception cref="RefusedException">the node's certificate is unknown or has expired</exception>
+    /// <exception cref="RejectedException">the node's certificate is unknown or has expired</exception>
     /// <exception cref="InvalidDataException">the request is malformed</exception>
     public static CatchUpResponse Respond(
         CatchUpRequest request, Cluster cluster, Func<NodeId, Node?> find, DateTimeOffset now)
     {
         using var leaf = PemText.ReadCertificate(request.Certificate, "the node's certificate");
-        var response = new CatchUpResponse { Successions = cluster.Successions, Roots = CaRotations.RootsOf(cluster) };
+        var response = new CatchUpResponse { CrossSignatures = cluster.CrossSignatures, Roots = CaRotations.RootsOf(cluster) };
         foreach (var pem in response.Roots)
         {
             using var root = CertificateAuthority.ReadCertificate(pem);
@@ -28,10 +28,10 @@ public static class CaCatchUp
         }
         if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || find(peer.NodeId) is not { } node
             || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate)) // that of its latest session
-            throw Refused("is not from the cluster's CA, and belongs to no node of the cluster");
+            throw Rejected("is not from the cluster's CA, and belongs to no node of the cluster");
         var remaining = Validity.Of(leaf).NotAfter - now;
         if (remaining < TimeSpan.Zero)
-            throw Refused("has expired");
+            throw Rejected("has expired");
         var lifetime = remaining < cluster.Spec.CertificateLifetime ? remaining : cluster.Spec.CertificateLifetime;
         if (lifetime < CertificateAuthority.MinLifetime)
             lifetime = CertificateAuthority.MinLifetime;
@@ -47,9 +47,9 @@ public static class CaCatchUp
         var trusted = identity.RootPems;
         var verified = trusted.ToList();
         // A succession is a new CA certificate, signed by the previous CA.
-        foreach (var succession in response.Successions.TakeLast(CaRotations.KeptSuccessions))
-            if (verified.Exists(ca => CertificateAuthority.HasSigned(ca, succession)))
-                verified.Add(succession.CaCertificate);
+        foreach (var crossSignature in response.CrossSignatures.TakeLast(CaRotations.KeptCrossSignatures))
+            if (verified.Exists(ca => CertificateAuthority.HasSigned(ca, crossSignature)))
+                verified.Add(crossSignature.CaCertificate);
         if (!response.Roots.All(verified.Contains))
             throw new InvalidDataException("its CA is not a successor of the CA that this node trusts");
         if (response.Certificate.Length == 0)
@@ -64,7 +64,7 @@ public static class CaCatchUp
         throw new InvalidDataException("its certificate does not replace the one of this node");
     }
 
-    private static RefusedException Refused(string reason) => new(
+    private static RejectedException Rejected(string reason) => new(
         StatusCodes.Status403Forbidden,
         $"this node's certificate {reason}: run `swarmnet leave --force` on this host, and join again");
 }

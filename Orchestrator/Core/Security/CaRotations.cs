@@ -11,10 +11,10 @@ namespace Orchestrator.Core.Security;
 public static class CaRotations
 {
     /// <summary>A node can catch up after missing this many rotations.</summary>
-    public const int KeptSuccessions = 16;
+    public const int KeptCrossSignatures = 16;
 
     /// <summary>Joins are rejected because the old join tokens may have been stolen along with the old key.</summary>
-    public const string JoinRefusal = "the cluster's CA is being rotated, and no host can join until that is complete: "
+    public const string JoinRejection = "the cluster's CA is being rotated, and no host can join until that is complete: "
         + "then get the new token with `swarmnet join-token`";
 
     /// <summary>No certificate outlives its CA, so the leader replaces the CA this long before it expires.</summary>
@@ -35,8 +35,8 @@ public static class CaRotations
                 WorkerToken = JoinToken.Create(next.Certificate, ids).Reveal(),
                 ManagerToken = JoinToken.Create(next.Certificate, ids).Reveal(),
             },
-            Successions =
-                [.. cluster.Successions.TakeLast(KeptSuccessions - 1), current.SignSuccessor(next.CertificatePem)],
+            CrossSignatures =
+                [.. cluster.CrossSignatures.TakeLast(KeptCrossSignatures - 1), current.CrossSign(next.CertificatePem)],
             TagKey = TagSignature.StableKey(cluster),
         };
     }
@@ -80,7 +80,7 @@ public static class CaRotations
     /// <summary>The nodes that have not completed the current phase, or that still trust a replaced CA. Pure.</summary>
     public static IEnumerable<Node> Pending(Cluster cluster, IEnumerable<Node> nodes)
     {
-        if (cluster.Successions.IsEmpty)
+        if (cluster.CrossSignatures.IsEmpty)
             return [];
         var newest = PemText.Fingerprint(RootsOf(cluster)[^1]);
         return nodes.Where(node => !node.IsDown && cluster.Rotation switch
@@ -99,14 +99,14 @@ public static class CaRotations
     public static TrustSettings? SettingsOf(Cluster? cluster, Node? node, int nodeCount)
     {
         // If there was no rotation, a node has a second trusted CA only if the cluster was restored from an old backup.
-        if (cluster is null || (cluster.Successions.IsEmpty && node?.Tls is not { Roots.Length: > 1 }))
+        if (cluster is null || (cluster.CrossSignatures.IsEmpty && node?.Tls is not { Roots.Length: > 1 }))
             return null;
         var roots = RootsOf(cluster);
         return new TrustSettings
         {
             Roots = roots,
             Issuer = cluster.Rotation is { IsIssuing: false } ? "" : PemText.Fingerprint(roots[^1]),
-            Spread = node?.Spec.Role == NodeRole.Manager ? TimeSpan.Zero : JitterPerNode * nodeCount,
+            MaxJitter = node?.Spec.Role == NodeRole.Manager ? TimeSpan.Zero : JitterPerNode * nodeCount,
         };
     }
 
@@ -149,7 +149,7 @@ public static class CaRotations
         using var current = CertificateAuthority.ReadCertificate(cluster.CaCertificate);
         if (current.GetPublicKey().AsSpan().SequenceEqual(ca.Certificate.GetPublicKey()))
             throw new InvalidDataException("the cluster's CA already has this key");
-        if (cluster.Successions.Any(former => CertificateAuthority.HasSigned(ca.CertificatePem, former)))
+        if (cluster.CrossSignatures.Any(former => CertificateAuthority.HasSigned(ca.CertificatePem, former)))
             throw new InvalidDataException("an earlier rotation replaced this key");
         using var key = new KeyAndRequest();
         var id = new string('0', IdSource.Length);

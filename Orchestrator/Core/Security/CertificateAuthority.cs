@@ -108,18 +108,18 @@ public sealed class CertificateAuthority : IDisposable
     }
 
     /// <summary>Signs the next root certificate, so that a node that trusts only this CA can accept it.</summary>
-    internal CaSuccession SignSuccessor(string successorPem) => new()
+    internal CaCrossSignature CrossSign(string nextCaPem) => new()
     {
-        CaCertificate = successorPem,
-        Signature = Convert.ToBase64String(_key.SignData(SuccessionText(successorPem), HashAlgorithmName.SHA256)),
+        CaCertificate = nextCaPem,
+        Signature = Convert.ToBase64String(_key.SignData(CrossSignedText(nextCaPem), HashAlgorithmName.SHA256)),
     };
 
-    internal static bool HasSigned(string caPem, CaSuccession succession)
+    internal static bool HasSigned(string caPem, CaCrossSignature crossSignature)
     {
         using var ca = ReadCertificate(caPem);
         using var key = ca.GetECDsaPublicKey();
-        return key is not null && Base64.IsValid(succession.Signature) && key.VerifyData(
-            SuccessionText(succession.CaCertificate), Convert.FromBase64String(succession.Signature),
+        return key is not null && Base64.IsValid(crossSignature.Signature) && key.VerifyData(
+            CrossSignedText(crossSignature.CaCertificate), Convert.FromBase64String(crossSignature.Signature),
             HashAlgorithmName.SHA256);
     }
 
@@ -139,5 +139,5 @@ public sealed class CertificateAuthority : IDisposable
         return names.Build();
     }
 
-    private static byte[] SuccessionText(string pem) => Encoding.UTF8.GetBytes($"swarmnet CA succession\n{pem}");
+    private static byte[] CrossSignedText(string pem) => Encoding.UTF8.GetBytes($"swarmnet CA succession\n{pem}");
 }

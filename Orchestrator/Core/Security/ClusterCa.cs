@@ -43,7 +43,7 @@ public static class ClusterCa
         }
         catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
-            throw new PeerException(PeerProblem.Unreachable, CaRotations.JoinRefusal, e);
+            throw new PeerException(PeerProblem.Unreachable, CaRotations.JoinRejection, e);
         }
         catch (HttpRequestException e)
         {

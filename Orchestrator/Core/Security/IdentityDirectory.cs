@@ -5,14 +5,14 @@ namespace Orchestrator.Core.Security;
 
 /// <summary>The node's certificate, key and CA on disk. Directory renames replace all three, crash-safely.</summary>
 /// <param name="dataDirectory">the daemon's own directory; exists already</param>
-/// <param name="seal">encrypts the key while autolock is on</param>
-public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = null)
+/// <param name="encryption">encrypts the key while autolock is on</param>
+public sealed class IdentityDirectory(string dataDirectory, DiskEncryption? encryption = null)
 {
     private const string CertificateFile = "node.crt";
     private const string KeyFile = "node.key";
     private const string CaFile = "ca.crt";
 
-    private readonly DiskSeal _seal = seal ?? DiskSeal.None;
+    private readonly DiskEncryption _encryption = encryption ?? DiskEncryption.None;
     private readonly string _current = Path.Combine(dataDirectory, "certificates");
     private readonly string _next = Path.Combine(dataDirectory, "certificates.new");
     private readonly string _previous = Path.Combine(dataDirectory, "certificates.old");
@@ -38,7 +38,7 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
 
     /// <summary>Replaces the stored identity. Durable on return.</summary>
     public void Save(NodeIdentity identity) =>
-        _seal.Write(Encoding.ASCII.GetBytes(identity.KeyPem), key => Save(identity, key));
+        _encryption.Write(Encoding.ASCII.GetBytes(identity.KeyPem), key => Save(identity, key));
 
     private void Save(NodeIdentity identity, byte[] storedKey)
     {
@@ -77,7 +77,7 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
             throw new InvalidDataException($"{name} is missing");
         if (new FileInfo(path).Length > PemText.MaxLength)
             throw new InvalidDataException($"{name} is longer than {PemText.MaxLength} bytes");
-        return name == KeyFile ? _seal.ReadText(path) : File.ReadAllText(path);
+        return name == KeyFile ? _encryption.ReadText(path) : File.ReadAllText(path);
     }
 
     private void Write(string name, string text) =>

@@ -16,9 +16,9 @@ public static class TlsPolicy
     /// For the cluster port. A client without a certificate passes the handshake, because it may be joining, so
     /// handlers must check <see cref="PeerIdentity.Of"/>. A client with an invalid certificate is rejected.
     /// </summary>
-    /// <param name="refused">receives the reason when a client is rejected</param>
+    /// <param name="onRejected">receives the reason when a client is rejected</param>
     public static SslServerAuthenticationOptions ForServer(
-        NodeIdentity identity, TimeProvider clock, Action<PeerException> refused)
+        NodeIdentity identity, TimeProvider clock, Action<PeerException> onRejected)
     {
         var options = new SslServerAuthenticationOptions
         {
@@ -38,18 +38,18 @@ public static class TlsPolicy
                 CertificateCheck.OfClient(
                     certificate, CertificateCheck.IssuerAmong(certificate, identity.Roots), identity.ClusterId,
                     clock.GetUtcNow()),
-                refused),
+                onRejected),
             _ => false,
         };
         return options;
     }
 
     /// <summary>For a node that connects to a manager.</summary>
-    /// <param name="refused">receives the reason when the server is rejected; the handshake error omits it</param>
+    /// <param name="onRejected">receives the reason when the server is rejected; the handshake error omits it</param>
     public static SslClientAuthenticationOptions ForClient(
-        NodeIdentity identity, TimeProvider clock, Action<PeerException> refused)
+        NodeIdentity identity, TimeProvider clock, Action<PeerException> onRejected)
     {
-        var options = ForClient(ManagerValidator(identity.Roots, identity.ClusterId, clock, refused));
+        var options = ForClient(ManagerValidator(identity.Roots, identity.ClusterId, clock, onRejected));
         options.ClientCertificateContext = identity.TlsContext;
         options.CertificateChainPolicy = CertificateCheck.PolicyFor(identity.CaCertificate);
         return options;
@@ -57,9 +57,9 @@ public static class TlsPolicy
 
     /// <summary>For a host that joins: it has no certificate yet, but knows the CA from its token.</summary>
     public static SslClientAuthenticationOptions ForJoining(
-        X509Certificate2 ca, TimeProvider clock, Action<PeerException> refused)
+        X509Certificate2 ca, TimeProvider clock, Action<PeerException> onRejected)
     {
-        var options = ForClient(ManagerValidator([ca], null, clock, refused));
+        var options = ForClient(ManagerValidator([ca], null, clock, onRejected));
         options.CertificateChainPolicy = CertificateCheck.PolicyFor(ca);
         return options;
     }
@@ -85,16 +85,16 @@ public static class TlsPolicy
 
     private static RemoteCertificateValidationCallback ManagerValidator(
         ImmutableArray<X509Certificate2> roots, ClusterId? cluster, TimeProvider clock,
-        Action<PeerException> refused) =>
+        Action<PeerException> onRejected) =>
         (_, presented, _, _) => presented is X509Certificate2 certificate && Accepts(
             CertificateCheck.OfManager(
                 certificate, CertificateCheck.IssuerAmong(certificate, roots), cluster, clock.GetUtcNow()),
-            refused);
+            onRejected);
 
-    private static bool Accepts(PeerException? problem, Action<PeerException> refused)
+    private static bool Accepts(PeerException? problem, Action<PeerException> onRejected)
     {
         if (problem is not null)
-            refused(problem);
+            onRejected(problem);
         return problem is null;
     }
 }

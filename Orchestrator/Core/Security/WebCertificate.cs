@@ -19,7 +19,7 @@ public sealed partial class WebCertificate : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
-    private DiskSeal _diskEncryption = DiskSeal.None;
+    private DiskEncryption _diskEncryption = DiskEncryption.None;
     private bool _isTemporary;
     private X509Certificate2? _leaf;
     private SslServerAuthenticationOptions _options = new();
@@ -41,10 +41,10 @@ public sealed partial class WebCertificate : IDisposable
 
     /// <summary>A self-signed certificate, created on first use. Users verify <see cref="Fingerprint"/>.</summary>
     /// <param name="path">where it is stored, so that users need to accept it only once</param>
-    /// <param name="seal">autolock's file encryption; until the unlock, a temporary certificate is served</param>
+    /// <param name="encryption">autolock's file encryption; until the unlock, a temporary certificate is served</param>
     public static WebCertificate SelfSigned(
-        string path, string hostname, TimeProvider time, ILogger logger, DiskSeal? seal = null) =>
-        new(path, path, hostname, time, logger) { _diskEncryption = seal ?? DiskSeal.None };
+        string path, string hostname, TimeProvider time, ILogger logger, DiskEncryption? encryption = null) =>
+        new(path, path, hostname, time, logger) { _diskEncryption = encryption ?? DiskEncryption.None };
 
     /// <summary>SHA-256, as browsers show it.</summary>
     public string Fingerprint

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Templating;
 
 /// <summary>
 /// The fields and functions of templates in specs, secrets and configs. A value is a string, a bool or the label map.
-/// A manager must accept only what released agents can expand: an addition needs an <see cref="AgentAbilities"/> flag.
+/// A manager must accept only what released agents can expand: an addition needs an <see cref="AgentCapabilities"/> flag.
 /// </summary>
 internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<object>
 {
@@ -34,7 +34,7 @@ internal sealed class TaskTemplateData(TemplateContext context) : ITemplateData<
 
     public object Root => context;
 
-    /// <summary>Agents without <see cref="AgentAbilities.Pods"/> do not know this field.</summary>
+    /// <summary>Agents without <see cref="AgentCapabilities.Pods"/> do not know this field.</summary>
     public static bool IsPodField(TemplateNode node) =>
         node is FieldNode { Path: ["Task", "Ordinal" or "IP"] or ["Node", "IP"] or ["Service", "Namespace"] };
 

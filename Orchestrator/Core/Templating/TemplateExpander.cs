@@ -65,11 +65,11 @@ public static class TemplateExpander
     public static ContainerSpec Expand(ContainerSpec spec, TemplateContext context) =>
         ContainerTemplates.Map(spec, text => Expand(text, context));
 
-    /// <summary>Agents without <see cref="AgentAbilities.Conditions"/> reject templates with conditions.</summary>
+    /// <summary>Agents without <see cref="AgentCapabilities.Conditions"/> reject templates with conditions.</summary>
     public static bool HasConditions(ContainerSpec spec) =>
         ContainerTemplates.MayHaveAny(spec) && Any(spec, HasConditions);
 
-    /// <summary>Whether a template field requires <see cref="AgentAbilities.Pods"/> and their log format.</summary>
+    /// <summary>Whether a template field requires <see cref="AgentCapabilities.Pods"/> and their log format.</summary>
     public static bool HasPodFields(ContainerSpec spec) =>
         ContainerTemplates.MayHaveAny(spec) && Any(spec, HasPodFields);
 

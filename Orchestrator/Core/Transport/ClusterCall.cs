@@ -13,10 +13,10 @@ public static class ClusterCall
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
-    /// <exception cref="RefusedException">the caller presented no certificate of this cluster</exception>
+    /// <exception cref="RejectedException">the caller presented no certificate of this cluster</exception>
     public static PeerIdentity PeerOf(HttpContext context) =>
         Caller.Of(context).Node
-        ?? throw new RefusedException(StatusCodes.Status403Forbidden, ClusterAuthenticator.NodesOnly);
+        ?? throw new RejectedException(StatusCodes.Status403Forbidden, ClusterAuthenticator.NodesOnly);
 
     public static void UsePipeline(IApplicationBuilder app) =>
         app.Use(next => context => HandleErrorsAsync(context, () => next(context))).UseAccessControl();
@@ -44,23 +44,23 @@ public static class ClusterCall
         {
             await handle();
         }
-        catch (RefusedException e)
+        catch (RejectedException e)
         {
             if (e.Leader.Length > 0 && !context.Response.HasStarted)
                 context.Response.Headers[ClusterPaths.LeaderHeader] = e.Leader;
-            await RefuseAsync(context, e.Status, e.Message);
+            await RejectAsync(context, e.Status, e.Message);
         }
         catch (InvalidDataException e)
         {
-            await RefuseAsync(context, StatusCodes.Status400BadRequest, e.Message);
+            await RejectAsync(context, StatusCodes.Status400BadRequest, e.Message);
         }
         catch (BadHttpRequestException e)
         {
-            await RefuseAsync(context, e.StatusCode, $"{e.Message} The limit is {LimitOf(context)} bytes.");
+            await RejectAsync(context, e.StatusCode, $"{e.Message} The limit is {LimitOf(context)} bytes.");
         }
         catch (ProposalException e)
         {
-            await RefuseAsync(context, StatusCodes.Status503ServiceUnavailable, e.Message);
+            await RejectAsync(context, StatusCodes.Status503ServiceUnavailable, e.Message);
         }
         catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
         {
@@ -68,7 +68,7 @@ public static class ClusterCall
         }
     }
 
-    public static async Task RefuseAsync(HttpContext context, int status, string message)
+    public static async Task RejectAsync(HttpContext context, int status, string message)
     {
         if (context.Response.HasStarted)
         {

@@ -22,7 +22,7 @@ public sealed class ClusterConnector
 
     private Action<Socket>? OnConnected { get; init; }
 
-    public static ClusterConnector ForNode(LiveIdentity identity, TimeProvider clock) => new(refused =>
+    public static ClusterConnector ForNode(LiveIdentity identity, TimeProvider clock) => new(onRejected =>
     {
         var current = identity.Current;
         if (clock.GetUtcNow() > current.Validity.NotAfter)
@@ -31,12 +31,12 @@ public sealed class ClusterConnector
                 $"this node's certificate expired at {Validity.Text(current.Validity.NotAfter)}, and the time on this "
                 + $"host is {Validity.Text(clock.GetUtcNow())}: correct the clock if it is wrong, or leave the cluster "
                 + "and join again");
-        return TlsPolicy.ForClient(current, clock, refused);
+        return TlsPolicy.ForClient(current, clock, onRejected);
     });
 
     /// <summary>Connects as a joining host, which knows the CA but has no certificate.</summary>
     public static ClusterConnector ForJoining(X509Certificate2 ca, TimeProvider clock) =>
-        new(refused => TlsPolicy.ForJoining(ca, clock, refused));
+        new(onRejected => TlsPolicy.ForJoining(ca, clock, onRejected));
 
     public static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
 
@@ -84,8 +84,8 @@ public sealed class ClusterConnector
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
         timeout.CancelAfter(limit);
-        PeerException? refusal = null;
-        var options = _createOptions(problem => refusal = problem);
+        PeerException? rejection = null;
+        var options = _createOptions(problem => rejection = problem);
         var peer = $"{manager.Host}:{manager.Port}";
         try
         {
@@ -103,10 +103,10 @@ public sealed class ClusterConnector
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
-            throw refusal is null
+            throw rejection is null
                 ? new PeerException(
                     PeerProblem.NotAManager, $"the server at {peer} did not respond as a manager: {e.Message}", e)
-                : new PeerException(refusal.Problem, $"cannot verify the manager at {peer}: {refusal.Message}", e);
+                : new PeerException(rejection.Problem, $"cannot verify the manager at {peer}: {rejection.Message}", e);
         }
     }
 

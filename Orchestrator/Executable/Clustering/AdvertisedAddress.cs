@@ -39,7 +39,7 @@ internal static class AdvertisedAddress
         {
             // A clone has the same certificate, so only the daemon's random token tells the two hosts apart.
             return await client.GetStringAsync(new Uri(GroupPaths.Process, UriKind.Relative), ct)
-                != GroupEndpoints.ProcessToken;
+                != GroupEndpoints.InstanceId;
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException && !ct.IsCancellationRequested)
         {

@@ -44,7 +44,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly WorkerRejoin _rejoin;
     private readonly RoleLoop _roleLoop;
     private readonly IdentityWatch _identityWatch;
-    private readonly FactsReader _facts;
+    private readonly DiagnosticsReader _diagnostics;
     private readonly RegistryClient _registries;
     private readonly LocalNetworks _networks;
     private readonly SemaphoreSlim _commandLock = new(1);
@@ -55,7 +55,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
     private string? _joinKey;
 
-    /// <summary>The stored membership while locked. <see cref="HostContext.Seal"/> is the autolock cipher.</summary>
+    /// <summary>The stored membership while locked. <see cref="HostContext.Encryption"/> is the autolock cipher.</summary>
     private volatile StoredNode? _lockedMembership;
 
     public LocalNode(HostContext context)
@@ -63,14 +63,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _context = context;
         _paths = context.Paths;
         _stateFile = new StoredNodeFile(_paths.Root);
-        _identities = new IdentityDirectory(_paths.Root, context.Seal);
+        _identities = new IdentityDirectory(_paths.Root, context.Encryption);
         _logger = context.Logging.For("NodeMembership.LocalNode");
         _leaveSteps = new LeaveSteps(context, _logger);
         _rejoin = new WorkerRejoin(context, _logger);
         _roleLoop = new RoleLoop(context, _stateFile, () => _membership, _logger);
         _identityWatch = new IdentityWatch(context.Time);
         _localEngine = HostDescription.Read(context.Options);
-        _facts = new FactsReader(context, () => new PosixDisk());
+        _diagnostics = new DiagnosticsReader(context, () => new PosixDisk());
         _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
         _networks = RuntimeFactory.NetworksOf(context);
         Api = new ApiContext(this, _registries) { LogLevels = context.LogLevels, Time = context.Time };
@@ -82,7 +82,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public RunningNode? Current => _membership;
 
     /// <summary>Null without discovery.</summary>
-    public Func<CancellationToken, Task<DiscoveryFacts>>? DiagnoseDiscovery { private get; set; }
+    public Func<CancellationToken, Task<DiscoveryDiagnostics>>? DiagnoseDiscovery { private get; set; }
 
     public LocalEngine Engine => _membership is { } current ? _localEngine.With(current.Description) : _localEngine;
 
@@ -98,7 +98,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         ? new LocalNodeStatus
         {
             Role = LocalNodeRole.Manager, NodeId = new NodeId(locked.NodeId), IsLocked = true,
-            Error = NodeRefusals.Locked,
+            Error = NodeRoleErrors.Locked,
         }
         : new LocalNodeStatus());
 
@@ -108,7 +108,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         try
         {
-            _context.Seal.Load();
+            _context.Encryption.Load();
         }
         catch (InvalidDataException exception)
         {
@@ -120,7 +120,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             await LeaveFormerNetworksAsync();
             return;
         }
-        if (_context.Seal.IsLocked)
+        if (_context.Encryption.IsLocked)
         {
             _lockedMembership = state;
             LogLocked(_logger);
@@ -139,7 +139,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var scope = await SerializeCommandAsync(ct);
         if (_lockedMembership is null)
             throw ApiException.Conflict("swarm is not locked");
-        if (!_context.Seal.TryUnlock(key))
+        if (!_context.Encryption.TryUnlock(key))
             throw new ApiException(401, "swarm could not be unlocked: invalid key provided");
         await ResumeOrExitAsync();
         _lockedMembership = null;
@@ -152,7 +152,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             return;
         try
         {
-            _context.Seal.ApplyKey(() => store.Current.Cluster!.UnlockKey);
+            _context.Encryption.ApplyKey(() => store.Current.Cluster!.UnlockKey);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -168,14 +168,14 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var scope = await SerializeCommandAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
-        NodeRefusals.RequireNotMember(Status);
+        NodeRoleErrors.RequireNotMember(Status);
         var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         var id = await RunWithRollbackAsync(async undo =>
         {
             using var bootstrap = ClusterBootstrap.Create(command.Spec, _context);
-            _context.Seal.ApplyKey(() => bootstrap.UnlockKey);
+            _context.Encryption.ApplyKey(() => bootstrap.UnlockKey);
             var first = new FirstManager(bootstrap.Identity, addresses, runtime, dataAddress);
             var state = await StartFirstManagerAsync(
                 first, address => bootstrap.FirstTransaction(command, address, runtime, _context), undo, ct);
@@ -196,7 +196,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             await RejoinAsync(member, command, ct);
             return;
         }
-        NodeRefusals.RequireNotMember(Status);
+        NodeRoleErrors.RequireNotMember(Status);
         await JoinAsNonMemberAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
     }
 
@@ -315,13 +315,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
         using var scope = await SerializeCommandAsync(ct);
-        NodeRefusals.RequireNotMember(Status);
+        NodeRoleErrors.RequireNotMember(Status);
         var addresses = NodeSetup.ChooseAddresses(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         var restore = await ClusterRestore.ReadAsync(command, backup, _context, ct);
         var id = await RunWithRollbackAsync(async undo =>
         {
-            _context.Seal.ApplyKey(() => restore.UnlockKey);
+            _context.Encryption.ApplyKey(() => restore.UnlockKey);
             restore.CreateLog(_paths.Log, addresses.Advertise, _context);
             var first = new FirstManager(restore.Identity, addresses, runtime);
             var state = await StartFirstManagerAsync(
@@ -346,8 +346,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
 
-    public async Task<HostFacts> CollectFactsAsync(CancellationToken ct) =>
-        await _facts.ReadAsync(_membership, ct) with
+    public async Task<HostDiagnostics> CollectDiagnosticsAsync(CancellationToken ct) =>
+        await _diagnostics.ReadAsync(_membership, ct) with
         {
             Discovery = DiagnoseDiscovery is { } diagnose ? await diagnose(ct) : null, Node = Status,
         };
@@ -355,7 +355,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>Stops this manager, rewrites its Raft log and restarts it. Cannot be cancelled.</summary>
     private async Task<string> ForceNewClusterAsync(InitCommand command)
     {
-        NodeRefusals.RequireManager(Status);
+        NodeRoleErrors.RequireManager(Status);
         var current = _membership!;
         var state = current.State.Copy();
         state.Managers = []; // the former managers might report this node as removed
@@ -580,7 +580,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         _identities.Delete();
         _paths.DeleteMembership();
-        _context.Seal.Remove();
+        _context.Encryption.Remove();
     }
 
     /// <summary>Runs the steps of becoming a node, and rolls all of them back if one fails.</summary>

@@ -28,7 +28,7 @@ internal static partial class ManagerCertificate
         var store = new StateStore();
         StoredState.Read(
             context.Options.RaftOf(log, old.NodeId, node.AdvertiseAddress),
-            new RaftContext(store, logger, context.Time) { Ids = context.Ids, Seal = context.Seal });
+            new RaftContext(store, logger, context.Time) { Ids = context.Ids, Encryption = context.Encryption });
         if (store.Current.Cluster is not { } cluster)
             return false;
         try

@@ -21,14 +21,14 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
 
     /// <summary>Opens or creates the Raft log, and listens. The manager then requests to join the group until it is a
     /// member: <see cref="ManagerReplica.JoinAsync"/> waits for that.</summary>
-    /// <param name="options">this method sets <see cref="ManagerOptions.IfNew"/></param>
+    /// <param name="options">this method sets <see cref="ManagerOptions.InitialMember"/></param>
     /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<RunningManager> StartAsync(ManagerOptions options, LiveIdentity identity, CancellationToken ct)
     {
         var member = await GroupStart.PrepareAsync(_log, ClientOf(identity), options.Managers(), context.Ids, ct);
-        var running = await RunningManager.OpenAsync(options with { IfNew = member }, identity, context);
+        var running = await RunningManager.OpenAsync(options with { InitialMember = member }, identity, context);
         LogStarted(logger, options.Addresses.AdvertisedFrom(running.EndPoint));
         return running;
     }
@@ -74,9 +74,9 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
         }
         catch (FormatException e)
         {
-            throw new GroupException(GroupFailure.Refused, e.Message);
+            throw new GroupException(GroupFailure.Rejected, e.Message);
         }
-        throw new GroupException(GroupFailure.Refused, "the address at which other managers can reach this host is "
+        throw new GroupException(GroupFailure.Rejected, "the address at which other managers can reach this host is "
             + "unknown: set it with --advertise-addr when the host joins, or in the daemon's settings");
     }
 

@@ -60,10 +60,10 @@ internal sealed partial class RoleLoop(
                     break;
             }
             // Workers have no autolock. Disabling it exposes the Raft log's key, so delete the log first.
-            if (!node.State.Manager && !context.Seal.HasApplied(unlockKey: ""))
+            if (!node.State.Manager && !context.Encryption.HasApplied(unlockKey: ""))
             {
                 _promotion.DeleteData();
-                context.Seal.Remove();
+                context.Encryption.Remove();
             }
             return true;
         }

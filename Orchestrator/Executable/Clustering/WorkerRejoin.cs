@@ -24,7 +24,7 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
         // A clone is a host whose identity another connected host also uses.
         var isDisconnectedWorker = member is { State.Manager: false, Agent.SessionFailure.IsClone: false };
         if (!isDisconnectedWorker || !(isSameCluster || HasExpired(former)))
-            throw NodeRefusals.AlreadyMember();
+            throw NodeRoleErrors.AlreadyMember();
 
         var host = new JoiningHost(context.Options.Hostname, command.Availability) { Former = former, IsMember = true };
         NodeIdentity renewed;
@@ -32,15 +32,15 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
         {
             renewed = await ClusterJoin.RunAsync(command, host, context, ct);
         }
-        catch (ApiException refusal)
+        catch (ApiException rejection)
         {
-            throw NodeRefusals.AlreadyMember($"It cannot rejoin: {refusal.Message}");
+            throw NodeRoleErrors.AlreadyMember($"It cannot rejoin: {rejection.Message}");
         }
         if (renewed.NodeId == former.NodeId)
             return renewed;
         // Version 0.4 and earlier ignore the former identity, and create a new node.
         await new JoinRollback(new LiveIdentity(renewed), command.RemoteAddresses, context, logger).DisposeAsync();
-        throw NodeRefusals.AlreadyMember("It can rejoin as the same node once the managers are upgraded.");
+        throw NodeRoleErrors.AlreadyMember("It can rejoin as the same node once the managers are upgraded.");
     }
 
     /// <summary>Keeps an expired identity for a rejoin. The worker cannot report leaving, so its node stays.</summary>

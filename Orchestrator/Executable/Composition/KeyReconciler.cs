@@ -8,7 +8,7 @@ namespace Orchestrator.Executable.Composition;
 /// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
 /// <remarks>Create it before the Raft loop runs, while the store holds only the snapshot.</remarks>
 /// <param name="autolock">Swarm's autolock on this host: it encrypts the log key, which encrypts the Raft log</param>
-internal sealed partial class KeyReconciler(StateStore store, RaftNode node, DiskSeal autolock, ILogger logger)
+internal sealed partial class KeyReconciler(StateStore store, RaftNode node, DiskEncryption autolock, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
 
@@ -50,7 +50,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             {
                 // After a CA rotation, replacing the log key forces a snapshot without the old CA's private key.
                 // With that snapshot, this manager can update nodes that missed the rotation, even without a quorum.
-                if (!cluster.Successions.IsEmpty)
+                if (!cluster.CrossSignatures.IsEmpty)
                     await ReplaceLogKeyAsync(ct);
                 _storedRoots = [.. roots];
             }

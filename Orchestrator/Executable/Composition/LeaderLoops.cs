@@ -188,8 +188,8 @@ internal sealed class LeaderLoops
 
     private async Task DeliverWebhooksAsync(CancellationToken ct)
     {
-        using var sender = HookSender.ForGroup(_node, _context.Time);
-        var context = new HookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
+        using var sender = WebhookSender.ForGroup(_node, _context.Time);
+        var context = new WebhookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
         var logger = _context.Logging.For("Leader.Webhooks.HookLoop");
         await using var heartbeats = new LoopGroup(_context, logger);
         heartbeats.Start("heartbeats", new HeartbeatLoop(context, logger).RunAsync);

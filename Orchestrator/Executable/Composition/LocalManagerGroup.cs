@@ -18,7 +18,7 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
     {
         Leader = view.LeaderMember is { } leader ? new NodeId(leader.Node) : null,
         Members = [.. view.Membership.Members.Select(member => ToGroupMember(view, member, state))],
-        Margin = QuorumMargin.Of(view.Membership, member => PeerStatusOf(view, member).IsReachable),
+        FaultTolerance = FaultTolerance.Of(view.Membership, member => PeerStatusOf(view, member).IsReachable),
     };
 
     private static GroupMember ToGroupMember(MemberStatus view, Member member, StateSnapshot state)
@@ -27,7 +27,7 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
         // The first manager has no Raft address until a peer needs one, so use its node record.
         var address = member.Address.Length > 0 ? member.Address : state.Node(id)?.ManagerAddress ?? "";
         var link = PeerStatusOf(view, member);
-        return new GroupMember(id, address, member.Votes, link.IsReachable, link.Problem) { Format = link.Format };
+        return new GroupMember(id, address, member.IsVoter, link.IsReachable, link.Problem) { Format = link.Format };
     }
 
     /// <summary>A member that lost data counts as unreachable. Only that member itself knows of the loss.</summary>

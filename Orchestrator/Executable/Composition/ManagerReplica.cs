@@ -54,10 +54,10 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             raft,
             new RaftContext(store, context.Logging.For("Consensus.RaftNode"), context.Time)
             {
-                Transport = Transport, Ids = context.Ids, InitialMember = options.IfNew,
-                Format = Transaction.CurrentFormat, Seal = context.Seal,
+                Transport = Transport, Ids = context.Ids, InitialMember = options.InitialMember,
+                Format = Transaction.CurrentFormat, Encryption = context.Encryption,
             });
-        Keys = new KeyReconciler(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));
+        Keys = new KeyReconciler(store, Node, context.Encryption, context.Logging.For("Roles.KeyFollower"));
         History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
         Proposer = new FormatGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
@@ -133,7 +133,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             ct => replica.OneOffs.SweepAsync(store, replica.Proposer, identity.Current.NodeId, context.Time, ct));
         if (context.PluginHost is { } plugins)
             replica._managerLoops.Start(
-                "plugins", new PluginFollower(plugins, store, replica.Proposer, context.Time).RunAsync);
+                "plugins", new PluginReconciler(plugins, store, replica.Proposer, context.Time).RunAsync);
         return replica;
     }
 
@@ -149,11 +149,11 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     }
 
     /// <summary>Waits for a leader of a later term, which may be this manager. Null when Raft shuts down.</summary>
-    public async Task<LeaderNotice?> NextLeaderAsync(ulong term, CancellationToken ct)
+    public async Task<LeaderInfo?> NextLeaderAsync(ulong term, CancellationToken ct)
     {
         await foreach (var status in Node.WatchAsync(ct))
             if (status.Term > term && status.LeaderMember is { Address.Length: > 0 } leader)
-                return new LeaderNotice { Term = status.Term, Address = leader.Address };
+                return new LeaderInfo { Term = status.Term, Address = leader.Address };
         return null;
     }
 
@@ -198,18 +198,18 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     private async Task ReportQuorumLossAsync(NodeId self, CancellationToken ct)
     {
-        using var sender = HookSender.ForGroup(Node, _context.Time);
-        var hooks = new HookContext(Store, Proposer, sender, _context.Time) { Plugins = _context.Plugins };
-        await new QuorumAlarm(hooks, Group, self, ReadUnconfirmedAsync).RunAsync(ct);
+        using var sender = WebhookSender.ForGroup(Node, _context.Time);
+        var webhooks = new WebhookContext(Store, Proposer, sender, _context.Time) { Plugins = _context.Plugins };
+        await new QuorumAlarm(webhooks, Group, self, ReadUncommittedAsync).RunAsync(ct);
     }
 
     /// <summary>The state including uncommitted entries: after a restart without quorum, none can commit.</summary>
-    private async Task<StateSnapshot> ReadUnconfirmedAsync(CancellationToken ct)
+    private async Task<StateSnapshot> ReadUncommittedAsync(CancellationToken ct)
     {
         var copy = new StateStore();
         try
         {
-            await Node.ReadUnconfirmedAsync(copy, ct);
+            await Node.ReadUncommittedAsync(copy, ct);
             return copy.Current;
         }
         catch (Exception e) when (e is ProposalException or LogException)

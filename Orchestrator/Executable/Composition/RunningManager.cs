@@ -22,7 +22,7 @@ internal sealed class RunningManager : IAsyncDisposable
 
     private readonly ClusterServer _server;
     private readonly HostContext _context;
-    private readonly StreamInviter _inviter;
+    private readonly DialBackSender _dialBacks;
     private readonly StreamBroker _streams;
     private readonly UsageRelay _usageRelay;
     private readonly CancellationTokenSource _stopping = new();
@@ -31,10 +31,10 @@ internal sealed class RunningManager : IAsyncDisposable
     private RunningManager(ClusterServer server, string address, LiveIdentity identity, HostContext context)
     {
         (_server, Address, _context) = (server, address, context);
-        _inviter = new StreamInviter(
+        _dialBacks = new DialBackSender(
             identity, context.Time, () => Replica.Dispatcher, () => Replica.LeaderAddress,
             node => node == identity.Current.NodeId ? LocalAddress : Address);
-        _streams = new StreamBroker(_inviter.InviteAsync, context.Time, context.Ids);
+        _streams = new StreamBroker(_dialBacks.SendAsync, context.Time, context.Ids);
         Streams = new NodeStreams(_streams);
         _usageRelay = new UsageRelay(identity, context.Time, () => Replica.LeaderAddress);
         Usage = new UsageSource(() => Replica.Dispatcher, _usageRelay);
@@ -70,7 +70,7 @@ internal sealed class RunningManager : IAsyncDisposable
         DispatchingEndpoints.Map(routes, store,
             () => self()?._replica?.Dispatcher, () => self()?._replica?.LeaderAddress ?? "", context.Time);
         LeaderEndpoint.Map(
-            routes, (term, ct) => self()?._replica?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
+            routes, (term, ct) => self()?._replica?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderInfo?>(null));
         StreamEndpoint.Map(routes, () => self()?._streams);
         GroupEndpoints.Map(routes, () => self()?._replica?.Admission);
         HistoryEndpoint.Map(
@@ -127,7 +127,7 @@ internal sealed class RunningManager : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await _server.DisposeAsync();
-        _inviter.Dispose();
+        _dialBacks.Dispose();
         _usageRelay.Dispose();
         if (_replica is not null)
             await _replica.DisposeAsync();
@@ -137,7 +137,7 @@ internal sealed class RunningManager : IAsyncDisposable
 internal sealed record ManagerOptions(AddressChoice Addresses)
 {
     /// <summary>The Raft member to create if the log is empty; null for the first member of a new group.</summary>
-    public NewMember? IfNew { get; init; }
+    public NewMember? InitialMember { get; init; }
 
     /// <summary>Returns the last known <c>ip:port</c> of the other managers.</summary>
     public Func<IEnumerable<string>> Managers { get; init; } = static () => [];

@@ -64,7 +64,7 @@ internal sealed class RunningNode : IAsyncDisposable
 
     public NodeDescription Description => Agent.Description;
 
-    public FirewallNeeds OverlayNeeds => _network.ReadFirewallNeeds();
+    public RequiredPorts OverlayPorts => _network.ReadRequiredPorts();
 
     public LocalNodeStatus Status => new()
     {
@@ -102,7 +102,7 @@ internal sealed class RunningNode : IAsyncDisposable
             BootstrapManagers = [.. node.Manager?.Replica.OtherManagers ?? [], .. node.State.Managers],
             AttachSocket = Path.Combine(context.Paths.Networks, HelperOptions.AttachSocketFile),
             NodeRemoved = events.Removed,
-            Seal = context.Seal,
+            Encryption = context.Encryption,
             MayTrust = roots => running?.Manager?.Replica.Keys.HasStored(roots) ?? true,
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
@@ -135,7 +135,7 @@ internal sealed class RunningNode : IAsyncDisposable
         var settings = new NodeNetworkSettings(
             context.Options.DataDirectory, Environment.ProcessPath!, state.DataAddress)
         {
-            ReadSecret = context.Seal.ReadFile, WriteSecret = context.Seal.WriteFile,
+            ReadSecret = context.Encryption.ReadFile, WriteSecret = context.Encryption.WriteFile,
         };
         return new NodeNetwork(
             state.Runtime == RuntimeFactory.Process
@@ -164,7 +164,7 @@ internal sealed class RunningNode : IAsyncDisposable
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
 
-    public Task<NetworkFacts?> DiagnoseNetworksAsync(CancellationToken ct) => _network.DiagnoseAsync(ct);
+    public Task<NetworkDiagnostics?> DiagnoseNetworksAsync(CancellationToken ct) => _network.DiagnoseAsync(ct);
 
     /// <summary>Permanently stops this node's tasks before it leaves.</summary>
     /// <exception cref="RuntimeException">the runtime does not respond</exception>

@@ -67,7 +67,7 @@ public sealed record DaemonOptions
     public string? TlsKey { get; init; }
 
     /// <summary>A manager's dedicated listener for deploy webhooks; null disables it.</summary>
-    public IPEndPoint? HookAddress { get; init; }
+    public IPEndPoint? WebhookAddress { get; init; }
 
     /// <summary>Where managers listen for the cluster.</summary>
     public IPEndPoint Listen { get; init; } = new(IPAddress.Any, Defaults.ClusterPort);
@@ -96,7 +96,7 @@ public sealed record DaemonOptions
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
     /// <summary>See <see cref="HostAccessSetting"/>.</summary>
-    public AgentAbilities AllowedHostAccess { get; init; }
+    public AgentCapabilities AllowedHostAccess { get; init; }
 
     /// <summary>With less free disk space, the node takes no new tasks.</summary>
     public FreeSpaceThreshold MinFreeDisk { get; init; } = new(Percent: 5, Bytes: 1L << 30);
@@ -143,7 +143,7 @@ public sealed record DaemonOptions
             WebUiUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
             TlsCertificate = Scalar(sources, "tls-cert"),
             TlsKey = Scalar(sources, "tls-key"),
-            HookAddress = Parse(sources, "hook-addr", OptionValues.WebhookEndPoint),
+            WebhookAddress = Parse(sources, "hook-addr", OptionValues.WebhookEndPoint),
             Listen = Parse(sources, "listen-addr", OptionValues.EndPoint) ?? defaults.Listen,
             Advertise = Scalar(sources, "advertise-addr") ?? defaults.Advertise,
             Discovery = DiscoveryOptions.Read(sources),
@@ -157,7 +157,7 @@ public sealed record DaemonOptions
             GenericResources =
                 ResourceOptions.Checked(ParseList(sources, "generic-resources", ResourceOptions.Generic)),
             AllowedHostAccess = ParseList(sources, "allow-host-access", HostAccessSetting.Parse)
-                .Aggregate(AgentAbilities.None, (all, ability) => all | ability),
+                .Aggregate(AgentCapabilities.None, (all, capability) => all | capability),
             MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
             MinFreeMemory = Threshold(sources, "min-free-memory") ?? defaults.MinFreeMemory,
             ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,

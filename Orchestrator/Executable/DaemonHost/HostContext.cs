@@ -25,12 +25,12 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
     public DataPaths Paths => new(Options.DataDirectory);
 
     /// <summary>Autolock: encrypts this host's files with keys or credentials.</summary>
-    public DiskSeal Seal { get; } = SealOf(new DataPaths(Options.DataDirectory));
+    public DiskEncryption Encryption { get; } = EncryptionOf(new DataPaths(Options.DataDirectory));
 
     public DateTimeOffset Now => Time.GetUtcNow();
 
     /// <summary>Set once on a fatal error. The daemon then exits with a nonzero code.</summary>
     public TaskCompletionSource<Exception> Fatal { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private static DiskSeal SealOf(DataPaths paths) => new(paths.Autolock, paths.SecretFiles);
+    private static DiskEncryption EncryptionOf(DataPaths paths) => new(paths.Autolock, paths.SecretFiles);
 }

@@ -111,10 +111,10 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         : null;
 
     /// <summary>Queries the source for a diagnosis, so that a fault is found before a node depends on it.</summary>
-    private async Task<DiscoveryFacts> DiagnoseAsync(CancellationToken ct)
+    private async Task<DiscoveryDiagnostics> DiagnoseAsync(CancellationToken ct)
     {
         var joins = _context.Options.JoinTokenFile is not null;
-        var facts = new DiscoveryFacts
+        var diagnostics = new DiscoveryDiagnostics
         {
             Url = _settings.Url,
             JoinProblem = joins && _stateFile.IsNewHost ? _joining.Problem : null,
@@ -127,15 +127,15 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         try
         {
             var listed = await _source.ListAsync(linked.Token);
-            return facts with { AddressCount = listed.Addresses.Length, IgnoredEntries = listed.Ignored };
+            return diagnostics with { AddressCount = listed.Addresses.Length, IgnoredEntries = listed.Ignored };
         }
         catch (DiscoveryException e)
         {
-            return facts with { Error = e.Message };
+            return diagnostics with { Error = e.Message };
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return facts with { Error = $"no response within {DiagnoseTimeout.TotalSeconds:0} s" };
+            return diagnostics with { Error = $"no response within {DiagnoseTimeout.TotalSeconds:0} s" };
         }
     }
 

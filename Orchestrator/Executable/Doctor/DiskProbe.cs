@@ -13,22 +13,22 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
     private readonly Lock _lock = new();
     private Task<TimeSpan>? _measuring;
 
-    public async Task<DiskFacts> ReadAsync(string directory, CancellationToken ct)
+    public async Task<DiskDiagnostics> ReadAsync(string directory, CancellationToken ct)
     {
-        var facts = new DiskFacts { Directory = directory };
+        var diagnostics = new DiskDiagnostics { Directory = directory };
         try
         {
             var drive = new DriveInfo(directory);
-            facts = facts with { FreeBytes = drive.AvailableFreeSpace, TotalBytes = drive.TotalSize };
-            return facts with { Flush = await SharedMeasurement(directory).WaitAsync(ProbeTimeout, time, ct) };
+            diagnostics = diagnostics with { FreeBytes = drive.AvailableFreeSpace, TotalBytes = drive.TotalSize };
+            return diagnostics with { Flush = await SharedMeasurement(directory).WaitAsync(ProbeTimeout, time, ct) };
         }
         catch (Exception exception) when (exception is LogException or IOException or UnauthorizedAccessException)
         {
-            return facts with { Error = exception.Message };
+            return diagnostics with { Error = exception.Message };
         }
         catch (TimeoutException)
         {
-            return facts with { Error = $"the disk did not respond within {ProbeTimeout.TotalSeconds:0} s" };
+            return diagnostics with { Error = $"the disk did not respond within {ProbeTimeout.TotalSeconds:0} s" };
         }
     }
 

@@ -13,12 +13,12 @@ internal static class FirewallProbe
     private static readonly TimeSpan ScriptTimeout = TimeSpan.FromSeconds(20);
 
     /// <returns>empty if neither is active, or if the rules cannot be read</returns>
-    public static async Task<ImmutableArray<FirewallFacts>> ReadAsync(
+    public static async Task<ImmutableArray<FirewallDiagnostics>> ReadAsync(
         RunningNode node, TimeProvider time, CancellationToken ct)
     {
-        var needs = node.OverlayNeeds;
+        var required = node.OverlayPorts;
         if (node.Manager is not null && IPEndPoint.TryParse(node.State.ListenAddress, out var listener))
-            needs = needs with { ClusterPort = listener.Port };
+            required = required with { ClusterPort = listener.Port };
         try
         {
             using var shell = ChildProcess.Start(ChildProcess.Piped("/bin/sh", ["-c", ActiveFirewall.Script]));
@@ -26,7 +26,7 @@ internal static class FirewallProbe
             return
             [
                 .. ActiveFirewall.Parse(report?.Output ?? "")
-                    .Select(firewall => new FirewallFacts(firewall.Name, firewall.CommandsFor(needs))),
+                    .Select(firewall => new FirewallDiagnostics(firewall.Name, firewall.CommandsFor(required))),
             ];
         }
         catch (Win32Exception)

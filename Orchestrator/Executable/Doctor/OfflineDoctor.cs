@@ -16,13 +16,13 @@ internal static class OfflineDoctor
         try
         {
             var directory = DaemonCommand.Read([], configuration: null).DataDirectory;
-            return [.. (await FindAsync(directory, Environment.IsPrivilegedProcess)).Select(FindingMapper.Write)];
+            return [.. (await FindAsync(directory, Environment.IsPrivilegedProcess)).Select(FindingMapper.ToDto)];
         }
         catch (OptionException exception)
         {
             return
             [
-                FindingMapper.Write(new Finding(Severity.Error, "settings", exception.Message,
+                FindingMapper.ToDto(new Finding(Severity.Error, "settings", exception.Message,
                     "the daemon cannot start with this setting", "correct the setting, then start the daemon")),
             ];
         }

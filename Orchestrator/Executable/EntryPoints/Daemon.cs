@@ -80,7 +80,7 @@ internal sealed partial class Daemon(HostContext context)
         using var certificate = LoadCertificate();
         await using var remote = await TlsApiServer.StartAsync(context, node.Api, certificate);
         await using var webUi = await WebUiServer.StartAsync(context, node.Api, certificate);
-        await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
+        await using var webhooks = await WebhookServer.StartAsync(context, node.Api, certificate);
         await using var discovery = NodeDiscovery.Start(node, context);
         await using var loops = new LoopGroup(context, _logger);
         StartLoops(loops, node, context, exportsTelemetry);
@@ -141,7 +141,7 @@ internal sealed partial class Daemon(HostContext context)
         var options = context.Options;
         if (options is not { TlsCertificate: { } path, TlsKey: { } key })
             return WebCertificate.SelfSigned(
-                context.Paths.WebCertificate, options.Hostname, context.Time, _logger, context.Seal);
+                context.Paths.WebCertificate, options.Hostname, context.Time, _logger, context.Encryption);
         try
         {
             return WebCertificate.FromFiles(path, key, context.Time, _logger);

@@ -62,7 +62,7 @@ internal static class ProxyProgram
         if (options.Detaches)
             ShimProcess.CloseStandardStreams();
 
-        await using var demand = control.Demand = new DemandFeed(server.Held, time);
+        await using var activations = control.Activations = new ActivationFeed(server.Held, time);
         using var ended = new CancellationTokenSource();
         List<Task> loops = [control.RunAsync(server.Respond, time, ended.Token)];
         if (log is not null)

@@ -22,11 +22,11 @@ internal sealed class ApiServer(WebApplication application, string socketPath) :
         var application = WebServer.Create(context.Logging, new ApiAuthenticator(api), kestrel =>
         {
             WebServer.ApplyLimits(kestrel.Limits);
-            kestrel.ListenUnixSocket(path, Serve(ApiSocketKind.Own));
+            kestrel.ListenUnixSocket(path, Serve(ApiSocketKind.Daemon));
             foreach (var (socket, kind) in sockets.ForTasks)
                 kestrel.ListenUnixSocket(socket, Serve(kind));
             foreach (var endPoint in context.Options.TcpHosts)
-                kestrel.Listen(endPoint, Serve(ApiSocketKind.Own));
+                kestrel.Listen(endPoint, Serve(ApiSocketKind.Daemon));
         }, sockets.Bind);
         api.HasOpenPort = !context.Options.TcpHosts.IsEmpty;
         ApiApplication.Map(application, api, context.Time);

@@ -45,7 +45,7 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
                         HandshakeTimeout = HeadersTimeout,
                         OnConnection = client => new(certificates.For(client.Connection.LocalEndPoint)),
                     });
-                    listen.Use(RawConnection.Middleware(ApiSocketKind.Own, context.Time));
+                    listen.Use(RawConnection.Middleware(ApiSocketKind.Daemon, context.Time));
                 });
         });
         application.Use(CloseUnlessAuthenticated);

@@ -23,7 +23,7 @@ internal static partial class WebhookServer
     public static async Task<WebApplication?> StartAsync(
         HostContext context, ApiContext api, WebCertificate certificate)
     {
-        if (context.Options.HookAddress is not { } address)
+        if (context.Options.WebhookAddress is not { } address)
             return null;
         var logger = context.Logging.For("Hosting.WebhookServer");
         // No logging: the paths are secrets, and the web server logs the paths of malformed requests.
@@ -34,10 +34,10 @@ internal static partial class WebhookServer
             kestrel.Limits.RequestHeadersTimeout = HeadersTimeout;
             kestrel.ListenSecurely(address, certificate);
         });
-        ApiApplication.MapHooks(application, api, logger);
+        ApiApplication.MapWebhooks(application, api, logger);
         await application.StartAsync($"--hook-addr: cannot serve deploy webhooks on {address}");
-        api.HookAddress = WebServer.AddressOf(application, api.Node.Engine.Hostname).TrimEnd('/');
-        LogListening(logger, api.HookAddress);
+        api.WebhookAddress = WebServer.AddressOf(application, api.Node.Engine.Hostname).TrimEnd('/');
+        LogListening(logger, api.WebhookAddress);
         return application;
     }
 

@@ -13,7 +13,7 @@ using Orchestrator.Raft;
 namespace Orchestrator.Executable.Recovery;
 
 /// <summary>Prepares this host to become the only manager of a cluster restored from a backup.</summary>
-internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, NodeIdentity identity)
+internal sealed class ClusterRestore(SerializedBackup serialized, StateSnapshot state, NodeIdentity identity)
 {
     /// <summary>The timeout for the whole upload, which blocks other membership commands on this host.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMinutes(10);
@@ -34,20 +34,20 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
         {
             var content = await BackupFile.ReadAsync(
                 backup, command.Passphrase, RestoreCommand.MaxBytes, linked.Token);
-            var image = RecordSerializer.Deserialize<BackupImage>(content);
-            var state = image.Restore();
+            var serialized = RecordSerializer.Deserialize<SerializedBackup>(content);
+            var state = serialized.Restore();
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
             if (state.Format < Transaction.CurrentFormat)
             {
                 // Migrate now: the first transaction sets the current format, so the leader would skip the migration.
                 var migration = FormatMigration.To(
                     Transaction.CurrentFormat, state, new NetworkId(context.Ids.Next()), context.Now);
-                state = StateStore.After(state, migration, out var refusal)
-                    ?? throw new InvalidDataException($"its migration was refused: {refusal}");
-                image = BackupImage.Of(state, image.TakenAt);
+                state = StateStore.After(state, migration, out var rejection)
+                    ?? throw new InvalidDataException($"its migration was refused: {rejection}");
+                serialized = SerializedBackup.Of(state, serialized.TakenAt);
             }
             var peer = new PeerIdentity(new NodeId(context.Ids.Next()), NodeRole.Manager, cluster.Id);
-            return new ClusterRestore(image, state, CaRotations.SelfIssue(cluster, peer, context.Now));
+            return new ClusterRestore(serialized, state, CaRotations.SelfIssue(cluster, peer, context.Now));
         }
         catch (BackupException exception)
         {
@@ -74,8 +74,8 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
             Node = Identity.NodeId.Value,
             Address = advertise.Port == 0 ? "" : advertise.ToString(),
         };
-        var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Seal = context.Seal };
-        NewGroup.FromState(options, raft, image.Index, RecordSerializer.Serialize(image.State));
+        var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Encryption = context.Encryption };
+        NewGroup.FromState(options, raft, serialized.Index, RecordSerializer.Serialize(serialized.State));
     }
 
     /// <summary>The first log entry after the restore. It adds this manager and demotes the former ones.</summary>
@@ -95,10 +95,10 @@ internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, Nod
     }
 
     public RestoredCluster Outcome() => new(
-        Identity.NodeId, image.TakenAt, state.Services.Count,
+        Identity.NodeId, serialized.TakenAt, state.Services.Count,
         SoleManager.FormerManagers(state, Identity.NodeId).Count())
     {
         AutoLock = UnlockKey.Length > 0,
-        ForkedAt = state.Cluster!.Forks.LastOrDefault()?.At,
+        LastRestoredAt = state.Cluster!.Restores.LastOrDefault()?.At,
     };
 }

@@ -26,7 +26,7 @@ internal static partial class ForcedCluster
             Node = state.NodeId,
             Address = state.AdvertiseAddress,
         };
-        NewGroup.FromMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
+        NewGroup.FromMember(options, new RaftContext(store, logger, context.Time) { Encryption = context.Encryption },
             () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
         // The agent must connect to the local manager, not to former ones that may have removed this node.
         DurableFile.Remove(Path.Combine(context.Paths.Agent, AgentStateFile.Name));

@@ -25,7 +25,7 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
         if (http.Features.Get<UserSession>() is { Principal: var user })
         {
             if (api.Manager?.Store.Current.Access is { } settings)
-                FileCookie.Set(http, settings, user.ExpiresAt, basePath);
+                StaticFileCookie.Set(http, settings, user.ExpiresAt, basePath);
             (session.User, session.ExpiresAt) = (user.Name, user.ExpiresAt);
             session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(p => p.ToString())];
             session.ClusterPermissions =
@@ -35,7 +35,7 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
         else
         {
             var token = http.Features.GetRequiredFeature<WebUiToken>();
-            FileCookie.Set(http, token, basePath);
+            StaticFileCookie.Set(http, token, basePath);
             (session.LooksOnly, session.ExpiresAt) = (token.IsReadOnly, token.ExpiresAt);
         }
         return Respond.JsonAsync(http, session, WireJson.Default.PageSessionDto);

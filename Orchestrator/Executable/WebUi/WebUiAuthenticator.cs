@@ -10,7 +10,7 @@ using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>Authenticates browsers, including those on this host. Static files need <see cref="FileCookie"/>.</summary>
+/// <summary>Authenticates browsers, including those on this host. Static files need <see cref="StaticFileCookie"/>.</summary>
 /// <remarks>Data needs the bearer token instead, which another site cannot make a browser send.</remarks>
 internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : IAuthenticator
 {
@@ -30,7 +30,7 @@ internal sealed class WebUiAuthenticator(ApiContext api, FileEndpoints files) : 
     public ValueTask<Caller> AuthenticateAsync(HttpContext http) => http.RequiredPermission()?.Kind switch
     {
         null or FileEndpoints.PublicKind => new(Caller.Anonymous),
-        FileEndpoints.Kind => new(FileCookie.IsValid(http, api) ? CookieHolder : Caller.Anonymous),
+        FileEndpoints.Kind => new(StaticFileCookie.IsValid(http, api) ? CookieHolder : Caller.Anonymous),
         _ when BearerToken(http) is { Length: > 0 } token && AccessToken.TryParse(token) is null =>
             UserAuthentication.AuthenticateAsync(http, api, token),
         _ => new(FromWebUiToken(http)),

@@ -98,8 +98,8 @@ public static class ApiApplication
         new ClusterImageEndpoints(context).Map(app);
         new NetworkEndpoints(context).Map(app);
         new ServiceNameEndpoints(context).Map(app);
-        new TaskFileEndpoints(context, FileKind.Secret).Map(app);
-        new TaskFileEndpoints(context, FileKind.Config).Map(app);
+        new SecretOrConfigEndpoints(context, FileKind.Secret).Map(app);
+        new SecretOrConfigEndpoints(context, FileKind.Config).Map(app);
         new FileVersionEndpoints(context, FileKind.Secret).Map(app);
         new FileVersionEndpoints(context, FileKind.Config).Map(app);
         new VolumeEndpoints(context).Map(app);
@@ -139,7 +139,7 @@ public static class ApiApplication
     }
 
     /// <summary>Builds the webhook listener, which authenticates with <see cref="WebhookAuthenticator"/>.</summary>
-    public static void MapHooks(WebApplication app, ApiContext context, ILogger logger)
+    public static void MapWebhooks(WebApplication app, ApiContext context, ILogger logger)
     {
         var handler = new DeployWebhookHandler(context, logger);
         app.Use(next => new AuditRecorder(next, context, hasSecretPaths: true).InvokeAsync);

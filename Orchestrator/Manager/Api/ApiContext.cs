@@ -56,7 +56,7 @@ public sealed class ApiContext : IDisposable
     public WebUiListener? WebUi { get; set; }
 
     /// <summary>The base URL of this host's deploy webhooks, <c>https://host1:9324</c>; null if disabled.</summary>
-    public string? HookAddress { get; set; }
+    public string? WebhookAddress { get; set; }
 
     /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
     public int? TlsPort { get; set; }
@@ -112,7 +112,7 @@ public sealed class ApiContext : IDisposable
 
     /// <exception cref="ApiException">this node is not an active manager</exception>
     internal ManagerContext RequireManager(HttpContext http) =>
-        ManagerFor(http) ?? throw NodeRefusals.NotManager(Node.Status);
+        ManagerFor(http) ?? throw NodeRoleErrors.NotManager(Node.Status);
 
     /// <summary>Runs a streaming response, and aborts the connection if this node stops being a manager. After a clean
     /// end, the client would not retry on another manager.</summary>

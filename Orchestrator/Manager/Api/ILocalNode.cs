@@ -56,7 +56,7 @@ public interface ILocalNode
     /// <summary>The counters of this node's proxies; null without a proxy, or on timeout.</summary>
     Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct);
 
-    Task<HostFacts> CollectFactsAsync(CancellationToken ct);
+    Task<HostDiagnostics> CollectDiagnosticsAsync(CancellationToken ct);
 }
 
 public enum LocalNodeRole
@@ -149,5 +149,5 @@ public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int 
     public bool AutoLock { get; init; }
 
     /// <summary>When the cluster that wrote the backup was itself restored; null if it never was.</summary>
-    public DateTimeOffset? ForkedAt { get; init; }
+    public DateTimeOffset? LastRestoredAt { get; init; }
 }

@@ -16,7 +16,7 @@ internal sealed partial class CaExpiryLoop(
         new WatchLoop("rotation of the expiring CA", store, time, logger).RunAsync(CheckAsync, ct);
 
     /// <summary>A node that cannot rotate does not block the start: the rotation waits for it and reports it.</summary>
-    public async Task<NextStep> CheckAsync(CancellationToken ct)
+    public async Task<Requeue> CheckAsync(CancellationToken ct)
     {
         var now = time.GetUtcNow();
         if (store.Current is not { Format: >= Formats.Teams, Cluster: { } cluster }
@@ -24,7 +24,7 @@ internal sealed partial class CaExpiryLoop(
             return new(Period);
         var change = Change.Update(next with { Meta = next.Meta.Touched(now) });
         if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
-            return NextStep.Retry;
+            return Requeue.Retry;
         LogStarted(logger, CaRotations.RenewalPeriod.Days);
         return new(Period);
     }

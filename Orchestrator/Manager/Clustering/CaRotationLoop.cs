@@ -8,13 +8,13 @@ namespace Orchestrator.Manager.Clustering;
 /// <summary>Moves a CA rotation through its phases while this manager leads. All progress is in the store.</summary>
 internal sealed partial class CaRotationLoop(StateStore store, IProposer proposer, TimeProvider time, ILogger logger)
 {
-    private static readonly NextStep Idle = new(OnChange: new TableSet(Table.Clusters).IsAffectedBy);
-    private static readonly NextStep Rotating = new(OnChange: new TableSet(Table.Clusters, Table.Nodes).IsAffectedBy);
+    private static readonly Requeue Idle = new(OnChange: new TableSet(Table.Clusters).IsAffectedBy);
+    private static readonly Requeue Rotating = new(OnChange: new TableSet(Table.Clusters, Table.Nodes).IsAffectedBy);
 
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("CA rotation", store, time, logger).RunAsync(AdvanceAsync, ct);
 
-    private async Task<NextStep> AdvanceAsync(CancellationToken ct)
+    private async Task<Requeue> AdvanceAsync(CancellationToken ct)
     {
         var state = store.Current;
         if (state.Cluster is not { Rotation: not null } cluster)
@@ -23,7 +23,7 @@ internal sealed partial class CaRotationLoop(StateStore store, IProposer propose
             return Rotating;
         var change = Change.Update(next with { Meta = next.Meta.Touched(time.GetUtcNow()) });
         if (!(await proposer.ProposeAsync(Transaction.Of(change), ct)).Accepted)
-            return NextStep.Retry;
+            return Requeue.Retry;
         if (next.Rotation is null)
             LogComplete(logger);
         else

@@ -19,7 +19,7 @@ internal sealed partial class FormatUpgradeLoop(
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RaiseAsync, ct);
 
-    private async Task<NextStep> RaiseAsync(CancellationToken ct)
+    private async Task<Requeue> RaiseAsync(CancellationToken ct)
     {
         var state = store.Current;
         if (state.Format >= node.Status.Format)
@@ -27,7 +27,7 @@ internal sealed partial class FormatUpgradeLoop(
         if (FormatUpgrade.Next(node.Status, state) is not { } format)
             return new(Period);
         if (!(await proposer.ProposeAsync(migrate(state, format), ct)).Accepted)
-            return NextStep.Retry;
+            return Requeue.Retry;
         LogRaised(format);
         return new(Period);
     }

@@ -17,7 +17,7 @@ internal sealed partial class GroupAdmission(
 
     private readonly MembershipChanges _changes = new(node);
 
-    /// <exception cref="RefusedException">with a message for the joining host's user</exception>
+    /// <exception cref="RejectedException">with a message for the joining host's user</exception>
     /// <exception cref="Core.Primitives.ProposalException">there is no leader</exception>
     public async Task<RaftGroup> DescribeAsync(PeerIdentity peer, CancellationToken ct)
     {
@@ -32,7 +32,7 @@ internal sealed partial class GroupAdmission(
     public async Task<RaftGroup> JoinAsync(PeerIdentity peer, RaftJoinRequest request, CancellationToken ct)
     {
         var address = AddressIn(request);
-        var joining = new Member(new MemberId(request.MemberId), peer.NodeId.Value, address.ToString(), Votes: false);
+        var joining = new Member(new MemberId(request.MemberId), peer.NodeId.Value, address.ToString(), IsVoter: false);
         var status = await RequireLeaderAsync(ct);
         RequireAdmissible(joining, peer, request, status);
         if (status.Membership.Find(joining.Id)?.Address == joining.Address)
@@ -53,7 +53,7 @@ internal sealed partial class GroupAdmission(
         if (status.Role == RaftRole.Leader)
             return status;
         var leader = status.LeaderMember?.Address ?? "";
-        throw new RefusedException(503, leader.Length > 0
+        throw new RejectedException(503, leader.Length > 0
             ? $"this manager is not the leader: the leader is at {leader}"
             : "this manager is not the leader, and no leader is known: try again in a moment")
         {
@@ -67,27 +67,27 @@ internal sealed partial class GroupAdmission(
         var known = members.Find(joining.Id);
         // Checked first: a removed member may already have a worker certificate, but must still learn of its removal.
         if (status.Removed.Contains(joining.Id))
-            throw new RefusedException(410,
+            throw new RejectedException(410,
                 $"member {joining.Id} was removed from the Raft group: this host must rejoin as a new member");
         if (members.HasRemoved(joining.Id))
-            throw new RefusedException(503, $"member {joining.Id} is being removed: try again in a moment");
+            throw new RejectedException(503, $"member {joining.Id} is being removed: try again in a moment");
         RequireManager(peer);
         if (request.Incarnation != members.Incarnation)
-            throw new RefusedException(409, "this member belongs to another incarnation of the cluster, from "
+            throw new RejectedException(409, "this member belongs to another incarnation of the cluster, from "
                 + "before a forced recovery: leave the cluster, then join again");
         if (known is not null && known.Node != joining.Node)
-            throw new RefusedException(403, $"member {joining.Id} is node {known.Node}, but the certificate belongs to "
+            throw new RejectedException(403, $"member {joining.Id} is node {known.Node}, but the certificate belongs to "
                 + $"node {joining.Node}");
         CheckRole(joining.Node);
         if (request.Format < store.Current.Format)
-            throw new RefusedException(409, TooOldMessage(status));
+            throw new RejectedException(409, TooOldMessage(status));
         // Voters may have swapped addresses. The dial-back verifies which node has the address now.
-        if (known is not { Votes: true }
-            && AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
-            throw new RefusedException(409, $"node {taken.Node} is already a manager at {joining.Address}: give "
+        if (known is not { IsVoter: true }
+            && AtSameAddress(joining, members).FirstOrDefault(other => other.IsVoter) is { } taken)
+            throw new RejectedException(409, $"node {taken.Node} is already a manager at {joining.Address}: give "
                 + "this host another address with --advertise-addr, or demote that node if it no longer exists");
         if (known is null && members.Members.Length >= ManagerCount.Max)
-            throw new RefusedException(409, ManagerCount.TooMany(members.Members.Length));
+            throw new RejectedException(409, ManagerCount.TooMany(members.Members.Length));
     }
 
     /// <summary>An older member would stop at the first log entry that it cannot read.</summary>
@@ -106,10 +106,10 @@ internal sealed partial class GroupAdmission(
 
     private void CheckRole(string id)
     {
-        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw new RefusedException(403,
+        var role = store.Current.Node(new NodeId(id))?.Spec.Role ?? throw new RejectedException(403,
             $"node {id} was removed from the cluster: leave, then join again");
         if (role != NodeRole.Manager)
-            throw new RefusedException(403,
+            throw new RejectedException(403,
                 $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");
     }
 
@@ -122,14 +122,14 @@ internal sealed partial class GroupAdmission(
                 new DnsEndPoint(address.Address.ToString(), address.Port), ct);
             var presented = PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2);
             if (presented?.NodeId.Value != joining.Node)
-                throw new RefusedException(409, $"the leader reached node {presented?.NodeId.Value ?? "?"} at "
+                throw new RejectedException(409, $"the leader reached node {presented?.NodeId.Value ?? "?"} at "
                     + $"{joining.Address}, not node {joining.Node}: set this host's own address with --advertise-addr");
         }
         catch (PeerException e)
         {
             var leader = status.Membership.Find(status.Self)?.Address ?? "";
             LogUnreachable(logger, joining.Node, joining.Address, e.Message);
-            throw new RefusedException(409, $"the manager at {joining.Address} cannot be reached from the leader"
+            throw new RejectedException(409, $"the manager at {joining.Address} cannot be reached from the leader"
                 + $"{(leader.Length > 0 ? $" at {leader}" : "")} ({e.Message}): open that port between the hosts, or "
                 + "set an address that the other managers can reach with --advertise-addr");
         }
@@ -139,7 +139,7 @@ internal sealed partial class GroupAdmission(
     {
         try
         {
-            foreach (var former in AtSameAddress(joining, status.Membership).Where(other => !other.Votes))
+            foreach (var former in AtSameAddress(joining, status.Membership).Where(other => !other.IsVoter))
                 await _changes.RemoveAsync(former.Id, force: false, ct);
             if (status.Membership.Find(joining.Id) is null)
                 await _changes.AddLearnerAsync(joining, ct);
@@ -148,7 +148,7 @@ internal sealed partial class GroupAdmission(
         }
         catch (MembershipException e)
         {
-            throw new RefusedException(503, e.Message) { Leader = node.Status.LeaderMember?.Address ?? "" };
+            throw new RejectedException(503, e.Message) { Leader = node.Status.LeaderMember?.Address ?? "" };
         }
         LogAdmitted(logger, joining.Node, joining.Address, joining.Id);
         if (status.Membership.Voters() >= ManyVoters)
@@ -158,17 +158,17 @@ internal sealed partial class GroupAdmission(
     private static void RequireManager(PeerIdentity peer)
     {
         if (!peer.IsManager)
-            throw new RefusedException(403,
+            throw new RejectedException(403,
                 "only managers can be members of the Raft group: connect with a manager certificate");
     }
 
     private static IPEndPoint AddressIn(RaftJoinRequest request)
     {
         if (request.MemberId == 0)
-            throw new RefusedException(400, "0 is not a valid member ID");
+            throw new RejectedException(400, "0 is not a valid member ID");
         if (!IPEndPoint.TryParse(request.Address, out var address) || address.Port == 0
             || address.Address.Equals(IPAddress.Any) || address.Address.Equals(IPAddress.IPv6Any))
-            throw new RefusedException(400, $"'{request.Address}' is not an address that other managers can "
+            throw new RejectedException(400, $"'{request.Address}' is not an address that other managers can "
                 + "reach: specify IP:PORT with --advertise-addr");
         return address;
     }

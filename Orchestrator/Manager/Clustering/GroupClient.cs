@@ -132,7 +132,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
             HttpStatusCode.ServiceUnavailable => new Reply(null, problem,
                 response.Headers.TryGetValues(ClusterPaths.LeaderHeader, out var leader) ? leader.First() : ""),
             HttpStatusCode.Gone => throw new GroupException(GroupFailure.Removed, problem),
-            _ => throw new GroupException(GroupFailure.Refused, problem),
+            _ => throw new GroupException(GroupFailure.Rejected, problem),
         };
     }
 

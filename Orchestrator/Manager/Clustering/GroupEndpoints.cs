@@ -14,7 +14,7 @@ internal static class GroupEndpoints
     private const int MaxBodyBytes = 4 * 1024;
 
     /// <summary>Distinguishes this daemon from one on a cloned host, which has the same certificate.</summary>
-    public static string ProcessToken { get; } = IdSource.Secure.Next();
+    public static string InstanceId { get; } = IdSource.Secure.Next();
 
     /// <param name="routes">must be served only on the cluster port</param>
     /// <param name="admission">returns null while this host is not a Raft member</param>
@@ -24,7 +24,7 @@ internal static class GroupEndpoints
             .Requires(Verb.Read, "raft-member");
         routes.MapPost(GroupPaths.Join, context => RespondAsync(context, admission, JoinAsync))
             .Requires(Verb.Create, "raft-member");
-        routes.MapGet(GroupPaths.Process, context => context.Response.WriteAsync(ProcessToken))
+        routes.MapGet(GroupPaths.Process, context => context.Response.WriteAsync(InstanceId))
             .Requires(Verb.Read, "raft-member");
     }
 
@@ -41,7 +41,7 @@ internal static class GroupEndpoints
         HttpContext context, Func<GroupAdmission?> admission,
         Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> handle)
     {
-        var group = admission() ?? throw new RefusedException(503, "this manager is not ready yet");
+        var group = admission() ?? throw new RejectedException(503, "this manager is not ready yet");
         var response = RecordSerializer.Serialize(await handle(context, group, ClusterCall.PeerOf(context)));
         await ClusterCall.WriteAsync(context, response, context.RequestAborted);
     }

@@ -11,7 +11,7 @@ internal enum GroupFailure
     NoLeader,
 
     /// <summary>The leader rejected the request; retries fail until the cause is fixed.</summary>
-    Refused,
+    Rejected,
 
     /// <summary>This member was removed permanently. The host may rejoin as a new member.</summary>
     Removed,

@@ -17,7 +17,7 @@ public static class GroupPaths
     /// Idempotent.</summary>
     public const string Join = "/swarmnet/v1/raft/join";
 
-    /// <summary>GET, on any manager: → <see cref="GroupEndpoints.ProcessToken"/>.</summary>
+    /// <summary>GET, on any manager: → <see cref="GroupEndpoints.InstanceId"/>.</summary>
     public const string Process = "/swarmnet/v1/raft/process";
 }
 

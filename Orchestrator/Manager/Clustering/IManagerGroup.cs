@@ -19,26 +19,26 @@ public sealed record GroupStatus
     public ImmutableArray<GroupMember> Members { get; init; } = [];
 
     /// <summary>How many more voters may fail; negative when quorum is already lost.</summary>
-    public int Margin { get; init; }
+    public int FaultTolerance { get; init; }
 
-    internal int Voters => Members.Count(member => member.Votes);
+    internal int Voters => Members.Count(member => member.IsVoter);
 
-    internal int ReachableVoters => Members.Count(member => member is { Votes: true, IsReachable: true });
+    internal int ReachableVoters => Members.Count(member => member is { IsVoter: true, IsReachable: true });
 
     /// <summary>A manager that lost its data rejoins as a second member; the reachable one is returned.</summary>
     /// <returns>null if the node is not a manager</returns>
     internal GroupMember? MemberOf(NodeId node) =>
         Members.Where(member => member.Node == node).MaxBy(member => member.IsReachable);
 
-    internal bool IsSameAs(GroupStatus other) => Leader == other.Leader && Margin == other.Margin
+    internal bool IsSameAs(GroupStatus other) => Leader == other.Leader && FaultTolerance == other.FaultTolerance
         && Members.AsSpan().SequenceEqual(other.Members.AsSpan());
 }
 
 /// <param name="Address">the advertised address, <c>ip:port</c></param>
-/// <param name="Votes">false for a learner, which does not count toward quorum</param>
+/// <param name="IsVoter">false for a learner, which does not count toward quorum</param>
 /// <param name="IsReachable">from this host; always true for this host itself</param>
 /// <param name="Problem">why the member is unreachable; empty when nothing is wrong</param>
-public sealed record GroupMember(NodeId Node, string Address, bool Votes, bool IsReachable, string Problem)
+public sealed record GroupMember(NodeId Node, string Address, bool IsVoter, bool IsReachable, string Problem)
 {
     /// <summary>The highest log format the member reads (<see cref="Core.Names.Formats"/>); 0 if unknown.</summary>
     public int Format { get; init; }

@@ -22,7 +22,7 @@ internal static class ManagerDecider
         // Steps that cost no fault tolerance come first. Then reachable voters are removed, the leader last.
         if (SupersededMember(view) is { } old)
             return new ManagerStep.Remove(old, "its node has rejoined as another member");
-        if (FirstRemovable(view, undesired.Where(member => !member.Votes || !view.IsReachable(member))) is { } inactive)
+        if (FirstRemovable(view, undesired.Where(member => !member.IsVoter || !view.IsReachable(member))) is { } inactive)
             return new ManagerStep.Remove(inactive, NoLongerManager);
         if (FirstPromotable(view) is { } learner)
             return new ManagerStep.Promote(learner);
@@ -41,11 +41,11 @@ internal static class ManagerDecider
         .Where(member => !view.IsReachable(member) && view.OtherMembersOfNode(member).Any(view.IsReachable)));
 
     private static Member? FirstRemovable(ManagerView view, IEnumerable<Member> members) =>
-        members.FirstOrDefault(member => view.MarginWithout(member) >= 0);
+        members.FirstOrDefault(member => view.ToleranceWithout(member) >= 0);
 
     /// <summary>A promotion may raise the quorum by one, but the reachable learner adds that vote itself.</summary>
     private static Member? FirstPromotable(ManagerView view) => view.Membership.Members
-        .FirstOrDefault(member => !member.Votes && view.IsDesired(member) && view.IsReachable(member)
+        .FirstOrDefault(member => !member.IsVoter && view.IsDesired(member) && view.IsReachable(member)
             && view.CaughtUp.Contains(member.Id) && !view.OtherMembersOfNode(member).Any());
 
     private static string BlockReason(ManagerView view, Member blocked) => view.Membership.Voters() == 1
@@ -91,7 +91,7 @@ internal sealed record ManagerView
     public bool IsDesired(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
     public bool IsConverged() =>
-        Membership.Members.All(member => member.Votes && IsDesired(member) && !OtherMembersOfNode(member).Any())
+        Membership.Members.All(member => member.IsVoter && IsDesired(member) && !OtherMembersOfNode(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 
     /// <summary>Other members of the same node, which exist after it lost its disk and rejoined.</summary>
@@ -99,7 +99,7 @@ internal sealed record ManagerView
         Membership.Members.Where(other => other.Node == member.Node && other.Id != member.Id);
 
     /// <summary>How many more voters may fail once this member is removed; negative means loss of quorum.</summary>
-    public int MarginWithout(Member member) => QuorumMargin.Of(Membership.Remove(member.Id), IsReachable);
+    public int ToleranceWithout(Member member) => FaultTolerance.Of(Membership.Remove(member.Id), IsReachable);
 }
 
 internal abstract record ManagerStep

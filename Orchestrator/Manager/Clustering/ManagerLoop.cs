@@ -16,10 +16,10 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Still polls: a manager that lost its data rejoins as a learner without a node change.</summary>
-    private static readonly NextStep Idle = new(TimeSpan.FromSeconds(2), new TableSet(Table.Nodes).IsAffectedBy);
+    private static readonly Requeue Idle = new(TimeSpan.FromSeconds(2), new TableSet(Table.Nodes).IsAffectedBy);
 
     /// <summary>A single manager polls rarely, because a second one can join only after a node change.</summary>
-    private static readonly NextStep SingleManager = Idle with { After = TimeSpan.FromSeconds(30) };
+    private static readonly Requeue SingleManager = Idle with { After = TimeSpan.FromSeconds(30) };
 
     private readonly MembershipChanges _changes = new(node);
 
@@ -30,14 +30,14 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("managers", store, node.Time, logger) { Debounce = Period }.RunAsync(StepAsync, ct);
 
-    private async Task<NextStep> StepAsync(CancellationToken ct)
+    private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         var view = ManagerView.Of(node.Status, store.Current.Nodes);
         try
         {
             await ApplyAsync(ManagerDecider.Next(view), ct);
             if (!await WriteAddressesAsync(view, ct))
-                return NextStep.Retry;
+                return Requeue.Retry;
             if (!view.IsConverged())
                 return new(Period);
             return view.Membership.Members is [_] ? SingleManager : Idle;
@@ -45,7 +45,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
         catch (MembershipException e)
         {
             LogNotDone(e.Message);
-            return NextStep.Retry;
+            return Requeue.Retry;
         }
     }
 

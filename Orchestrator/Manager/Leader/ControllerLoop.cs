@@ -31,7 +31,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         new WatchLoop(controller.Name, context.Store, context.Time, logger).RunAsync(StepAsync, ct);
 
     /// <summary>Never retried as a whole: the work queue needs every change, and backs off per key.</summary>
-    private async Task<NextStep> StepAsync(CancellationToken ct)
+    private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         if (_requested is { IsCompleted: true })
         {
@@ -68,8 +68,8 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
             // A long run of decisions would block a thread that Raft may need.
             await Task.Yield();
         }
-        var refused = (await Task.WhenAll(proposals)).OfType<string>().Distinct(StringComparer.Ordinal).ToArray();
-        _queue.Complete(due, refused, _clock.Now);
+        var rejected = (await Task.WhenAll(proposals)).OfType<string>().Distinct(StringComparer.Ordinal).ToArray();
+        _queue.Complete(due, rejected, _clock.Now);
     }
 
     /// <returns>the key if the proposal was rejected or failed; otherwise null</returns>
@@ -79,14 +79,14 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         span?.SetTag("swarmnet.key", key);
         try
         {
-            if ((await context.Proposer.ProposeAsync(part, ct)).Refusal is not { } refusal)
+            if ((await context.Proposer.ProposeAsync(part, ct)).Rejection is not { } rejection)
             {
                 ControllerInstruments.CountRestarts(part);
                 LogChanged(logger, controller.Name, part.Changes.Length, key);
                 return null;
             }
             ControllerInstruments.Conflicts.Add(1);
-            LogRefused(logger, controller.Name, key, refusal.Kind, refusal.Subject);
+            LogRefused(logger, controller.Name, key, rejection.Kind, rejection.Subject);
         }
         catch (ProposalException exception) when (exception.Failure != ProposalFailure.ShuttingDown)
         {

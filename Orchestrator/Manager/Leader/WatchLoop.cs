@@ -16,7 +16,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
 
     /// <summary>Runs once, until cancelled. A step whose proposal throws is retried.</summary>
     /// <exception cref="ProposalException">the Raft log has shut down</exception>
-    public async Task RunAsync(Func<CancellationToken, Task<NextStep>> step, CancellationToken ct)
+    public async Task RunAsync(Func<CancellationToken, Task<Requeue>> step, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await using var watch = _watch = store.WatchAsync(after: 0, lifetime.Token).GetAsyncEnumerator(lifetime.Token);
@@ -25,7 +25,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
             for (var failures = 0; ;)
             {
                 var logFormat = store.Current.Format;
-                var next = NextStep.Retry;
+                var next = Requeue.Retry;
                 try
                 {
                     next = await step(lifetime.Token);
@@ -65,10 +65,10 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     }
 
     /// <returns>whether the wait ended with a change that the step watches, or with a new Raft log format</returns>
-    private async Task<bool> WaitAsync(NextStep next, int logFormat, CancellationToken ct)
+    private async Task<bool> WaitAsync(Requeue next, int logFormat, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        List<Task> waits = [.. next.OnEnd ?? []];
+        List<Task> waits = [.. next.OnCompletion ?? []];
         if (next.After is { } delay)
             waits.Add(Task.Delay(delay > TimeSpan.Zero ? LongDelay.Capped(delay) : TimeSpan.Zero, time, timer.Token));
         else if (next.OnChange is null)

@@ -11,17 +11,17 @@ internal sealed record ClosedPorts(Node Node, string Reason)
         if (service.IngressPorts.IsEmpty)
             yield break;
         string[] ports = [.. service.IngressPorts.Select(
-            port => $"{RefusalDetails.ProtocolOf(port.Protocol)}/{port.Published} ")];
+            port => $"{RejectionDetails.ProtocolOf(port.Protocol)}/{port.Published} ")];
         foreach (var node in state.Nodes.Values.Where(node => node.IsReady))
             if (ProblemOf(node) is { } problem)
                 yield return new ClosedPorts(node, problem);
             else
-                foreach (var taken in node.Description.Networking!.TakenPorts)
-                    if (ports.Any(port => taken.StartsWith(port, StringComparison.Ordinal)))
-                        yield return new ClosedPorts(node, taken);
+                foreach (var conflict in node.Description.Networking!.PortConflicts)
+                    if (ports.Any(port => conflict.StartsWith(port, StringComparison.Ordinal)))
+                        yield return new ClosedPorts(node, conflict);
     }
 
     /// <summary>Why the node has no overlay networking; null if it works.</summary>
     public static string? ProblemOf(Node node) =>
-        node.Description.Networking is { Error: "" } ? null : NetworkRefusals.Node(node).Problem;
+        node.Description.Networking is { Error: "" } ? null : NetworkRejections.Node(node).Problem;
 }

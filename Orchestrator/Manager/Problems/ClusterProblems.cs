@@ -9,7 +9,7 @@ internal static class ClusterProblems
     /// <returns>critical ones first</returns>
     public static ImmutableArray<Problem> Of(StateSnapshot state, GroupStatus group, DateTimeOffset now)
     {
-        state = state.Unscoped;
+        state = state.AllNamespaces;
         IEnumerable<Problem>[] parts =
         [
             NodeProblems.Of(state, group), new ServiceProblems(state, now).All(), RolloutProblems.Of(state, now),

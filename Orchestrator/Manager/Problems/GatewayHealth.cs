@@ -13,7 +13,7 @@ internal sealed class GatewayHealth
 
     private readonly StateSnapshot _state;
     private readonly Node[] _nodes;
-    private readonly Dictionary<RouteNeeds, RouteProblem?> _cache = [];
+    private readonly Dictionary<RouteRequirements, RouteProblem?> _cache = [];
 
     public GatewayHealth(StateSnapshot state)
     {
@@ -35,23 +35,23 @@ internal sealed class GatewayHealth
     }
 
     public RouteProblem? Of(Service service, HttpRoute route) =>
-        Of(new RouteNeeds(route.Tls != CertificateSource.None, RouteOptions.ExcludesOlderNodes(service.Spec)));
+        Of(new RouteRequirements(route.Tls != CertificateSource.None, RouteOptions.ExcludesOlderNodes(service.Spec)));
 
-    public RouteProblem? OfAnyRoute() => Of(new RouteNeeds(IsHttps: true));
+    public RouteProblem? OfAnyRoute() => Of(new RouteRequirements(IsHttps: true));
 
-    private RouteProblem? Of(RouteNeeds needs)
+    private RouteProblem? Of(RouteRequirements required)
     {
-        if (!_cache.TryGetValue(needs, out var problem))
-            _cache[needs] = problem = Check(needs);
+        if (!_cache.TryGetValue(required, out var problem))
+            _cache[required] = problem = Check(required);
         return problem;
     }
 
-    private RouteProblem? Check(RouteNeeds needs)
+    private RouteProblem? Check(RouteRequirements required)
     {
         if (_nodes.Length == 0)
             return new(RouteDto.NotServed, "no running node meets the gateway's constraints",
                 "restore or label a node: see swarmnet gateway inspect");
-        NodeProblem[] problems = [.. _nodes.Select(node => ProblemOf(node, needs)).OfType<NodeProblem>()];
+        NodeProblem[] problems = [.. _nodes.Select(node => ProblemOf(node, required)).OfType<NodeProblem>()];
         if (problems.Length == 0)
             return null;
         var isServed = problems.Count(problem => !problem.MayServe) < _nodes.Length;
@@ -61,18 +61,18 @@ internal sealed class GatewayHealth
             $"the gateway has a problem {RouteProblems.Names([.. causes])}", Remedy, isServed);
     }
 
-    private NodeProblem? ProblemOf(Node node, RouteNeeds needs)
+    private NodeProblem? ProblemOf(Node node, RouteRequirements required)
     {
         if (ClosedPorts.ProblemOf(node) is { } problem)
             return new(node, problem);
-        if (!node.Description.Abilities.HasFlag(AgentAbilities.Gateway)) // version 0.2
+        if (!node.Description.Capabilities.HasFlag(AgentCapabilities.Gateway)) // version 0.2
             return new(node, "the version of swarmnet there has no gateway");
         if (!Placement.IsSupportedBy(node))
             return new(node, "the version of swarmnet there does not support the gateway's ports and constraints");
-        if (needs.ExcludesOlderNodes && !node.Description.Abilities.HasFlag(RouteOptions.Ability)) // version 0.3
+        if (required.ExcludesOlderNodes && !node.Description.Capabilities.HasFlag(RouteOptions.Capability)) // version 0.3
             return new(node, "the version of swarmnet there cannot enforce the route's options, and responds with 403");
-        var serving = PortUserOf(node, Placement.PortOf(needs.IsHttps));
-        var redirecting = needs.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;
+        var serving = PortUserOf(node, Placement.PortOf(required.IsHttps));
+        var redirecting = required.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;
         string[] conflicts = [.. new[] { redirecting, serving }.OfType<string>()];
         if (conflicts.Length > 0)
             return new(node, $"its ports are taken: {string.Join(", ", conflicts)}", MayServe: serving is null);
@@ -86,10 +86,10 @@ internal sealed class GatewayHealth
 
     private string? PortUserOf(Node node, uint port) => GatewayNodes.IsPublished(_state, node, port)
         ? $"tcp/{port} by a task or container"
-        : node.Description.Networking!.TakenPorts
+        : node.Description.Networking!.PortConflicts
             .FirstOrDefault(taken => taken.StartsWith($"tcp/{port} ", StringComparison.Ordinal));
 
-    private readonly record struct RouteNeeds(bool IsHttps, bool ExcludesOlderNodes = false);
+    private readonly record struct RouteRequirements(bool IsHttps, bool ExcludesOlderNodes = false);
 
     private sealed record NodeProblem(Node Node, string Cause, bool MayServe = false);
 }

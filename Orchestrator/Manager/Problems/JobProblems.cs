@@ -31,7 +31,7 @@ internal static class JobProblems
     /// <summary>Not reported while another task of the job runs: the job may just be waiting for capacity.</summary>
     private static Finding? OfWaiting(StateSnapshot state, Service service, JobStatus job, DateTimeOffset now)
     {
-        if (job.Newest is not { IsOpen: true } run)
+        if (job.Newest is not { IsActive: true } run)
             return null;
         var tasks = state.TasksOf(service.Id).Values
             .Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()).ToList();
@@ -44,7 +44,7 @@ internal static class JobProblems
 
     private static Finding? OfReplaced(Service service, JobStatus job)
     {
-        var replaced = job.Runs.Reverse().Where(run => !run.IsOpen)
+        var replaced = job.Runs.Reverse().Where(run => !run.IsActive)
             .TakeWhile(run => run is { Outcome: JobOutcome.Stopped, DueAt: not null }).Count();
         return replaced < MinReplacedRuns ? null : FindingOf(
             service, "does not finish", $"its last {replaced} runs were replaced by later ones", "explain service");
@@ -52,7 +52,7 @@ internal static class JobProblems
 
     private static Finding? OfBlocking(Service service, JobStatus job, DateTimeOffset now)
     {
-        if (job.Newest is not { IsOpen: true } run || !(job.ScheduledUpTo > run.StartedAt))
+        if (job.Newest is not { IsActive: true } run || !(job.ScheduledUpTo > run.StartedAt))
             return null;
         var longest = job.Runs.Where(old => old.Outcome == JobOutcome.Complete).Max(old => old.EndedAt - old.StartedAt);
         var age = now - run.StartedAt;

@@ -11,7 +11,7 @@ internal static class NodeProblems
 
     public static IEnumerable<Problem> Of(StateSnapshot state, GroupStatus group)
     {
-        if (group.Margin < 0)
+        if (group.FaultTolerance < 0)
             yield return OfQuorum(state, group);
         var usesNetworks = UsesNetworks(state);
         foreach (var node in state.Nodes.Values)
@@ -29,7 +29,7 @@ internal static class NodeProblems
     /// <summary>The view of this manager, which may itself be the partitioned one.</summary>
     public static Problem OfQuorum(StateSnapshot state, GroupStatus group)
     {
-        var missing = group.Members.Where(member => member is { Votes: true, IsReachable: false })
+        var missing = group.Members.Where(member => member is { IsVoter: true, IsReachable: false })
             .Select(member => state.Node(member.Node)?.Description.Hostname ?? member.Address).ToArray();
         return new(ProblemKind.Quorum, "cluster", new(Severity.Error, "quorum",
             $"a manager has no quorum: it reaches {group.ReachableVoters} of {group.Voters} managers, and no leader"
@@ -52,9 +52,9 @@ internal static class NodeProblems
         if (!isManager && (node.Status.HasLeft || node.Spec.Availability == Availability.Drain))
             yield break;
         var name = node.Description.Hostname;
-        var margin = isManager && group.Margin == 0 ? "; the quorum is lost if another manager fails" : "";
+        var quorumRisk = isManager && group.FaultTolerance == 0 ? "; the quorum is lost if another manager fails" : "";
         var finding = new Finding(Severity.Warn, "nodes", $"node {name} is {(node.IsDown ? "down" : "not connected")}",
-            (node.Status.Message.Length > 0 ? node.Status.Message : "it has no session with the leader") + margin,
+            (node.Status.Message.Length > 0 ? node.Status.Message : "it has no session with the leader") + quorumRisk,
             "start the host, run systemctl start swarmnet and swarmnet doctor on it; if it is lost for good, run "
             + $"swarmnet node replace {name}");
         yield return Problem.Of(ProblemKind.Node, node, finding) with { IsCritical = true };
@@ -64,7 +64,7 @@ internal static class NodeProblems
     {
         var (name, labels) = (node.Description.Hostname, node.Description.EngineLabels);
         var member = group.MemberOf(node.Id);
-        if (node.Spec.Role == NodeRole.Manager && group.Margin >= 0 && member is not { Votes: true, IsReachable: true })
+        if (node.Spec.Role == NodeRole.Manager && group.FaultTolerance >= 0 && member is not { IsVoter: true, IsReachable: true })
             yield return Problem.Of(ProblemKind.Manager, node, new(Severity.Warn, "managers",
                 $"manager {name} cannot vote",
                 member is { IsReachable: false } ? $"it is unreachable: {member.Problem}" : "it lacks the Raft log",
@@ -98,10 +98,10 @@ internal static class NodeProblems
                 $"the proxy on node {name} has a problem: {networking.ProxyError}",
                 "requests for domains may fail on that node, and calls from its tasks may bypass the mesh",
                 "fix the reported problem on the node; journalctl -u swarmnet has the details"));
-        if (!networking.TakenPorts.IsEmpty)
+        if (!networking.PortConflicts.IsEmpty)
             yield return Problem.Of(ProblemKind.Ports, node, new(Severity.Warn, "ports",
                 $"published ports that are not forwarded to tasks on node {name}: "
-                + string.Join(", ", networking.TakenPorts.Take(MaxPorts)),
+                + string.Join(", ", networking.PortConflicts.Take(MaxPorts)),
                 "connections to these ports on that node reach another program, or fail",
                 "stop the program that uses the port on that node, or publish another port"));
     }

@@ -39,7 +39,7 @@ internal static class PlacementProblems
         // The suggested "rebalance SERVICE" would move tasks away from their local data, so skip such services.
         var hasLocalData = active.SelectMany(task => SharedTasks.AllDependentsOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));
-        if (hasLocalData || MoveObstacle.Of(state, service, withLocalData: true) is not null)
+        if (hasLocalData || RebalanceBlocker.Of(state, service, withLocalData: true) is not null)
             return null;
         if (Rebalancer.Plan(state, new([service], int.MaxValue, WithLocalData: true), now).Moves.IsEmpty)
             return null;

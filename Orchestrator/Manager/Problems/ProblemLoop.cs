@@ -24,7 +24,7 @@ internal sealed class ProblemLoop(
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("problems", store, time, logger) { Debounce = Debounce }.RunAsync(StepAsync, ct);
 
-    private async Task<NextStep> StepAsync(CancellationToken ct)
+    private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         if (_lastDuration * PauseFactor > Debounce)
             await Task.Delay(_lastDuration * PauseFactor < Interval ? _lastDuration * PauseFactor : Interval, time, ct);
@@ -37,7 +37,7 @@ internal sealed class ProblemLoop(
         _lastDuration = time.GetElapsedTime(start);
         var transaction = new Transaction { Changes = changes, At = now };
         if (!changes.IsEmpty && !(await proposer.ProposeAsync(transaction, ct)).Accepted)
-            return NextStep.Retry;
+            return Requeue.Retry;
         return new(due - now < Interval ? due - now : Interval, static _ => true);
     }
 }

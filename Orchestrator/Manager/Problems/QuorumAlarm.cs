@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Problems;
 /// </summary>
 /// <param name="readLog">returns the state, including log entries that no leader has confirmed since startup</param>
 internal sealed class QuorumAlarm(
-    HookContext context, IManagerGroup group, NodeId self, Func<CancellationToken, Task<StateSnapshot>> readLog)
+    WebhookContext context, IManagerGroup group, NodeId self, Func<CancellationToken, Task<StateSnapshot>> readLog)
 {
     public static readonly TimeSpan Delay = TimeSpan.FromSeconds(30);
 
@@ -47,8 +47,8 @@ internal sealed class QuorumAlarm(
         _lostAt ??= now;
         // Among the managers that can reach each other, the one with the lowest id reports.
         var isReporter = !status.Members.Any(member =>
-            member is { Votes: true, IsReachable: true } && string.CompareOrdinal(member.Node.Value, self.Value) < 0);
-        if (now - _lostAt < Delay || !isReporter || status.MemberOf(self) is not { Votes: true })
+            member is { IsVoter: true, IsReachable: true } && string.CompareOrdinal(member.Node.Value, self.Value) < 0);
+        if (now - _lostAt < Delay || !isReporter || status.MemberOf(self) is not { IsVoter: true })
             return;
         var state = _state ??= await readLog(ct);
         var problem = NodeProblems.OfQuorum(state, status);
@@ -58,7 +58,7 @@ internal sealed class QuorumAlarm(
             Action = ProblemEvents.Open, Subject = problem.Id,
             Attributes = ProblemDebouncer.AttributesOf(problem with { Node = state.Node(self) }),
         };
-        var pending = state.Hooks.Values.Where(hook => !_notified.Contains(hook.Id));
+        var pending = state.EventWebhooks.Values.Where(webhook => !_notified.Contains(webhook.Id));
         _notified.UnionWith(await SendAsync(state, pending, _lossEvent, ct));
     }
 
@@ -71,23 +71,23 @@ internal sealed class QuorumAlarm(
             Cursor = EventCursor.After(opened.Cursor.Index), At = now, Action = ProblemEvents.Resolve,
             Attributes = ProblemEvents.OfResolved(opened.Attributes),
         };
-        var sent = state.Hooks.Values.Where(hook => _notified.Contains(hook.Id)).ToList();
+        var sent = state.EventWebhooks.Values.Where(webhook => _notified.Contains(webhook.Id)).ToList();
         var delivered = await SendAsync(state, sent, resolved, ct);
-        _notified.IntersectWith(sent.Select(hook => hook.Id).Except(delivered));
+        _notified.IntersectWith(sent.Select(webhook => webhook.Id).Except(delivered));
         if (_notified.Count == 0)
             (_lossEvent, _state) = (null, null);
     }
 
     /// <returns>the webhooks that have received the event, or that filter it out</returns>
     private async Task<IEnumerable<HookId>> SendAsync(
-        StateSnapshot state, IEnumerable<Hook> hooks, ClusterEvent alarm, CancellationToken ct)
+        StateSnapshot state, IEnumerable<EventWebhook> webhooks, ClusterEvent alarm, CancellationToken ct)
     {
-        var results = await Task.WhenAll(hooks.Select(async hook =>
+        var results = await Task.WhenAll(webhooks.Select(async webhook =>
         {
-            await using var channel = new HookChannel(context);
-            var isDone = !HookChannel.FilterOf(hook)(alarm)
-                || (await channel.SendAsync(hook, alarm, state.Cluster!.Id, ct)).Error.Length == 0;
-            return (hook.Id, IsDone: isDone);
+            await using var channel = new WebhookChannel(context);
+            var isDone = !WebhookChannel.FilterOf(webhook)(alarm)
+                || (await channel.SendAsync(webhook, alarm, state.Cluster!.Id, ct)).Error.Length == 0;
+            return (webhook.Id, IsDone: isDone);
         }));
         return results.Where(result => result.IsDone).Select(result => result.Id);
     }

@@ -40,7 +40,7 @@ internal sealed class RouteHealth
         [
             .. state.TasksOf(service.Id).Values
                 .Where(task => task is { Status.IsServing: true, Desired: <= TaskState.Complete })
-                .Where(task => !task.Addresses.IsEmpty && !NodeFitness.IsNodeLost(state, task)),
+                .Where(task => !task.Addresses.IsEmpty && !NodeEviction.IsNodeLost(state, task)),
         ];
         _inferredPorts = [.. _ready.Select(task => TargetPorts.Of(state, task)).Where(port => port > 0)];
     }
@@ -76,7 +76,7 @@ internal sealed class RouteHealth
         if (_service.PendingRoutes.Contains(GatewayOptions.NameOf(route)))
             return new(RouteDto.NoReadyTask, "the route's previous service gets its requests until this one is ready",
                 $"see swarmnet service ps {Name}");
-        var labels = ScopedOptions.LabelsAt(_service.Spec, route.Host, route.Path);
+        var labels = RouteOverrides.LabelsAt(_service.Spec, route.Host, route.Path);
         if (labels.ContainsKey(RouteOptions.MaintenancePage.Label))
             return new(RouteDto.Maintenance, "visitors get the maintenance page",
                 $"remove the option {RouteOptions.MaintenancePage.Flag} to end the maintenance");

@@ -28,7 +28,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private int _explained;
 
     public IEnumerable<Problem> All() => CandidateServices()
-        .Select(service => OfUnplacedGlobal(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
+        .Select(service => OfUnscheduledGlobal(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
         .OfType<Problem>();
 
     /// <summary><c>web</c>, or <c>web in namespace shop</c></summary>
@@ -53,11 +53,11 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         }
     }
 
-    private bool IsSuspect(ServiceTask task) => TaskEnds.HasFailed(task)
+    private bool IsSuspect(ServiceTask task) => TaskExits.HasFailed(task)
         || (task.Desired <= TaskState.Complete && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
 
     /// <summary>Reports a global service that has no task, which happens when no node is eligible.</summary>
-    private static Problem? OfUnplacedGlobal(Service service, IEnumerable<ServiceTask> tasks)
+    private static Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
             || tasks.Any(task => task.Desired <= TaskState.Complete || VolumeLocks.EvictedByLock(task)))
@@ -70,11 +70,11 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private Problem? OfReplicas(Service service)
     {
         // A failed job is skipped, or else each of its runs would raise the problem again.
-        if (service.Job?.Runs.LastOrDefault(run => !run.IsOpen) is { Outcome: JobOutcome.Failed })
+        if (service.Job?.Runs.LastOrDefault(run => !run.IsActive) is { Outcome: JobOutcome.Failed })
             return null;
         // A global task on a lost node is ignored, because the node is reported separately.
         var desired = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
-            && !(task.PinnedNode is not null && NodeFitness.IsNodeLost(state, task)));
+            && !(task.PinnedNode is not null && NodeEviction.IsNodeLost(state, task)));
         var crashLoop = desired.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
             ?? SlowCrashLoopOf(service);
         // A job has no replicas to keep ready, so only its crash loops are reported.
@@ -103,7 +103,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             stuck is null ? Explain(service) : RemedyOf(service, stuck));
     }
 
-    private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeFitness.IsNodeLost(state, task);
+    private bool IsReady(ServiceTask task) => task.Status.IsServing && !NodeEviction.IsNodeLost(state, task);
 
     /// <summary>Whether an unready task is a problem, rather than starting normally or exiting as expected.</summary>
     private bool IsStuck(ServiceTask task)
@@ -112,7 +112,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task))
             return state.Service(task.ServiceId) is { } service
                 && (GatewayOptions.Domains.IsSet(service.Spec) || !service.IngressPorts.IsEmpty);
-        if (NodeFitness.IsNodeLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
+        if (NodeEviction.IsNodeLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
         // A slow start is expected while a backup, restore or move has locked the task's volume.
         return !WaitsForVolumeOperation(task) && FailsToStart(task);
@@ -120,7 +120,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private bool FailsToStart(ServiceTask task)
     {
-        if (state.IsUnplaced(task) && task.Status.Error.Length > 0)
+        if (state.IsUnscheduled(task) && task.Status.Error.Length > 0)
             return true; // the scheduler has found no node
         if (task.Restart is { } restart && state.Task(restart.Replaces) is { Status.State: TaskState.Complete })
             return true; // the program exits with code 0, and is restarted
@@ -134,7 +134,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>The backup, restore or move that the task waits for reports its own timeouts and problems.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
         task.Suspension is not null || task.IsIsolated || VolumeLocks.EvictedByLock(task)
-        || (state.IsUnplaced(task) && VolumeLocks.IsStoppedByLock(state, task) && IsAnyVolumeLocked(task));
+        || (state.IsUnscheduled(task) && VolumeLocks.IsStoppedByLock(state, task) && IsAnyVolumeLocked(task));
 
     private bool IsAnyVolumeLocked(ServiceTask task) =>
         state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(volume => volume.Lock is not null);
@@ -158,9 +158,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private string? SlowCrashLoopOf(Service service)
     {
         var crashed = state.TasksOf(service.Id).Values.Where(task =>
-            TaskEnds.HasFailed(task) && Restarts.RanStably(task)
+            TaskExits.HasFailed(task) && Restarts.RanStably(task)
             && task.Revision >= service.TemplateRevision && now - task.Meta.UpdatedAt < FailureWindow
-            && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsOpen))); // 0: not a job
+            && (task.Run == 0 || service.Job!.Runs.Any(run => run.Number == task.Run && run.IsActive))); // 0: not a job
         var worst = crashed.GroupBy(task => task.SlotKey).MaxBy(slot => slot.Count())?.ToList() ?? [];
         if (worst.Count < Defaults.CrashLoopFailures)
             return null;
@@ -171,7 +171,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     private string CauseOf(ServiceTask task)
     {
         var name = state.NameOf(task);
-        if (NodeFitness.IsNodeLost(state, task))
+        if (NodeEviction.IsNodeLost(state, task))
             return $"the node of {name} is down";
         if (task.Status.Error.Length > 0)
             return $"{name}: {task.Status.Error}";
@@ -189,20 +189,20 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private string RemedyOf(Service service, ServiceTask task)
     {
-        if (NodeFitness.IsNodeLost(state, task))
+        if (NodeEviction.IsNodeLost(state, task))
             return "start that node, or replace it with swarmnet node replace";
         if (Restarts.IsFinal(state, task))
             return $"{Explain(service)}; to start it again, run swarmnet service update --force {ArgumentsOf(service)}";
-        if (!state.IsUnplaced(task) || _explained++ >= MaxExplained)
+        if (!state.IsUnscheduled(task) || _explained++ >= MaxExplained)
             return DebugHint(service);
         _explainer ??= new Explainer(state, now);
         var rejections = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Rejections;
         // Prefer the reason why the volume's node was rejected. The other nodes merely lack the volume.
-        var refusal = rejections.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
+        var rejection = rejections.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
             .FirstOrDefault();
-        return refusal is null
+        return rejection is null
             ? Explain(service)
-            : $"for node {refusal.Node.Description.Hostname}, {refusal.Remedy}; {Explain(service)}";
+            : $"for node {rejection.Node.Description.Hostname}, {rejection.Remedy}; {Explain(service)}";
     }
 
     private static string Explain(Service service) => $"see swarmnet explain service {ArgumentsOf(service)}";

@@ -22,11 +22,11 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private readonly TokenBucket _joins = new(JoinBurst, JoinsPerSecond, context.Time);
 
     /// <summary>Authenticates a joining host. <see cref="JoinAsync"/> checks again within its transaction.</summary>
-    /// <exception cref="RefusedException">the token is invalid, or the rate limit is exceeded</exception>
+    /// <exception cref="RejectedException">the token is invalid, or the rate limit is exceeded</exception>
     public void RequireJoinToken(string token)
     {
         if (!_joins.TryTake())
-            throw Refused(
+            throw Rejected(
                 StatusCodes.Status429TooManyRequests, "too many hosts are joining at once: try again in a second");
         var cluster = Cluster();
         using var ca = CertificateAuthority.FromPem(cluster.CaCertificate, cluster.CaKey);
@@ -34,7 +34,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     }
 
     /// <summary>Creates the node and its certificate; the token decides the role.</summary>
-    /// <exception cref="RefusedException">with a message for the host's user</exception>
+    /// <exception cref="RejectedException">with a message for the host's user</exception>
     public async Task<JoinResponse> JoinAsync(JoinRequest request, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -49,33 +49,33 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var existing = context.Store.Current.Node(id);
             if (role == NodeRole.Manager && existing is null
                 && ManagerCount.Problem(context.Store.Current.Nodes.Values) is { } problem)
-                throw Refused(StatusCodes.Status409Conflict, problem);
+                throw Rejected(StatusCodes.Status409Conflict, problem);
             var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
             var applied = await context.Proposer.ProposeAsync(
                 // The cluster object holds the tokens, so a concurrent token rotation rejects this join.
                 Transaction.Of(
-                    Change.Require(cluster),
+                    Change.Precondition(cluster),
                     existing is null
                         ? Change.Create(NodeChanges.Joined(id, role, request, context.Now))
-                        : Change.Require(existing)),
+                        : Change.Precondition(existing)),
                 ct);
             if (!applied.Accepted)
                 continue;
             LogJoined(logger, peer.NodeId, role, request.Hostname);
             return new JoinResponse { NodeId = peer.NodeId, ClusterId = cluster.Id, Certificate = certificate };
         }
-        throw Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's settings keep changing: try again");
+        throw Rejected(StatusCodes.Status503ServiceUnavailable, "the cluster's settings keep changing: try again");
     }
 
     /// <summary>Issues a node's next certificate, for its current role.</summary>
-    /// <exception cref="RefusedException">with a message for the host's user</exception>
+    /// <exception cref="RejectedException">with a message for the host's user</exception>
     /// <exception cref="ProposalException">the read barrier failed</exception>
     public async Task<JoinResponse> RenewAsync(PeerIdentity peer, RenewRequest request, CancellationToken ct)
     {
         // A renewal proposes nothing, so it needs a read barrier to detect that a newer leader has demoted the node.
         if (!await context.Proposer.TryReadBarrierAsync(ConfirmTimeout, context.Time, ct))
-            throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
+            throw Rejected(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
                 + $"within {ConfirmTimeout.TotalSeconds:0} s: try again");
         var cluster = Cluster();
         var node = context.Store.Current.Node(peer.NodeId) ?? throw Removed(peer.NodeId);
@@ -86,11 +86,11 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         return new JoinResponse { NodeId = peer.NodeId, ClusterId = cluster.Id, Certificate = certificate };
     }
 
-    /// <exception cref="RefusedException">the peer is not currently a manager</exception>
+    /// <exception cref="RejectedException">the peer is not currently a manager</exception>
     public void RequireManager(PeerIdentity peer)
     {
         if (!peer.IsManager || RoleOf(peer.NodeId) != NodeRole.Manager)
-            throw Refused(StatusCodes.Status403Forbidden, "this operation is restricted to managers of this cluster");
+            throw Rejected(StatusCodes.Status403Forbidden, "this operation is restricted to managers of this cluster");
     }
 
     /// <summary>Marks a leaving node as down at once. It stays in the store until a user removes it.</summary>
@@ -104,7 +104,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     }
 
     /// <summary>Undoes a join that the host could not complete: removes the node, and thus its Raft member.</summary>
-    /// <exception cref="RefusedException">the node is already in use, so it must leave instead</exception>
+    /// <exception cref="RejectedException">the node is already in use, so it must leave instead</exception>
     public async Task WithdrawAsync(NodeId id, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -113,7 +113,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             if (state.Node(id) is not { } node)
                 return;
             if (node.IsReady || state.TasksOn(id).Count > 0)
-                throw Refused(
+                throw Rejected(
                     StatusCodes.Status409Conflict, $"node {id} is in use: leave the cluster, then remove the node");
             var removal = Transaction.Of(Change.Delete(node)) with { At = context.Now };
             if (!(await context.Proposer.ProposeAsync(removal, ct)).Accepted)
@@ -121,7 +121,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             LogWithdrawn(logger, id);
             return;
         }
-        throw Refused(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
+        throw Rejected(StatusCodes.Status503ServiceUnavailable, $"node {id} is being modified concurrently: try again");
     }
 
     /// <returns>null if the host becomes a new node</returns>
@@ -146,7 +146,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         };
         if (problem is null)
             return former!.Id;
-        return request.Former is { IsRequired: true } ? throw Refused(StatusCodes.Status409Conflict, problem) : null;
+        return request.Former is { IsRequired: true } ? throw Rejected(StatusCodes.Status409Conflict, problem) : null;
     }
 
     /// <summary>Retries of a join get the same id, from any leader, until that node has connected.</summary>
@@ -159,15 +159,15 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         return context.Store.Current.Node(id) is { Status.Address.Length: > 0 } ? new NodeId(context.Ids.Next()) : id;
     }
 
-    public static RefusedException Malformed(string message) => new(StatusCodes.Status400BadRequest, message);
+    public static RejectedException Malformed(string message) => new(StatusCodes.Status400BadRequest, message);
 
-    public static RefusedException Removed(NodeId id) =>
+    public static RejectedException Removed(NodeId id) =>
         new(StatusCodes.Status403Forbidden, $"node {id} was removed from the cluster: leave, then join again");
 
-    private static RefusedException Refused(int status, string message) => new(status, message);
+    private static RejectedException Rejected(int status, string message) => new(status, message);
 
     private Cluster Cluster() => context.Store.Current.Cluster
-        ?? throw Refused(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
+        ?? throw Rejected(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
 
     /// <summary>A demoted manager needs its manager certificate to take part in its own removal from Raft.</summary>
     private NodeRole? RoleOf(NodeId id) =>
@@ -176,14 +176,14 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private static NodeRole RoleOf(string text, Cluster cluster, CertificateAuthority ca)
     {
         if (cluster.Rotation is not null)
-            throw Refused(StatusCodes.Status409Conflict, CaRotations.JoinRefusal);
+            throw Rejected(StatusCodes.Status409Conflict, CaRotations.JoinRejection);
         if (!JoinToken.TryParse(text, out var token, out var problem))
             throw Malformed(problem);
         if (!token.IsFor(ca.Certificate))
-            throw Refused(
+            throw Rejected(
                 StatusCodes.Status403Forbidden,
                 "the join token belongs to another cluster: get the token from a manager of this cluster");
-        return token.RoleIn(cluster) ?? throw Refused(
+        return token.RoleIn(cluster) ?? throw Rejected(
             StatusCodes.Status403Forbidden,
             "the join token is not valid and may have been rotated: `swarmnet join-token worker` (or manager) on a "
             + "manager shows the current one");
@@ -204,7 +204,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         }
         catch (PeerException e)
         {
-            throw Refused(StatusCodes.Status503ServiceUnavailable, e.Message);
+            throw Rejected(StatusCodes.Status503ServiceUnavailable, e.Message);
         }
     }
 

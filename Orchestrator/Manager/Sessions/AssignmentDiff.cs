@@ -81,12 +81,12 @@ internal static class AssignmentDiff
         var next = new AssignmentView(tasks, delayedStops) { Detection = detection, Format = state.Format };
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
 
-        Assignment ForAgent(ServiceTask assigned, TaskState wanted)
+        Assignment ForAgent(ServiceTask assigned, TaskState desiredState)
         {
             var assignment = AssignedVolumes.AddTo(AssignmentOf(assigned, state, node), assigned, state);
-            var mustStop = wanted < TaskState.Shutdown
+            var mustStop = desiredState < TaskState.Shutdown
                 && IsUnsupported(assigned, state, assignment.Restrictions, lacksNamespaces, lacksPods, lacksDrivers);
-            return assignment with { Desired = mustStop ? TaskState.Shutdown : wanted };
+            return assignment with { Desired = mustStop ? TaskState.Shutdown : desiredState };
         }
     }
 
@@ -171,11 +171,11 @@ internal static class AssignmentDiff
     private static bool NeedsPodsWhileRunning(ServiceSpec spec) =>
         spec.Template.Pod is not null || spec.Template.Container.HasFileVariables()
         || OptionRules.Active(spec).Any(
-            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !OnlyAffectsCreation(option));
+            option => option.RequiredCapability.HasFlag(AgentCapabilities.Pods) && !OnlyAffectsCreation(option));
 
     private static bool NeedsPodsToStart(ServiceSpec spec, StateSnapshot state) =>
         PodFeatures.FirstUsedBy(spec.Template) is not null || TemplatedFiles.UsesPodFields(state, spec.Template)
-        || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
+        || OptionRules.RequiredCapabilities(spec, spec).HasFlag(AgentCapabilities.Pods);
 
     /// <summary>A version 0.2 agent would wait forever for the values from a secret driver. A task that has started is
     /// shut down only if it has secret variables, because the agent would lack their values for probes.</summary>
@@ -230,10 +230,10 @@ internal static class AssignmentDiff
                 .. ports.Where(port => port is { Mode: PublishMode.Host, PublishedEnd: 0 }
                     // For a task with addresses, the scheduler has chosen the port number, which is in task.Grant.
                     && (port.Published > 0 || task.Addresses.IsEmpty)),
-                .. task.Grant?.Ports ?? [],
+                .. task.Allocation?.Ports ?? [],
             ],
-            Granted = task.Grant?.Generic ?? [],
-            Shared = task.Grant?.Shared ?? [],
+            Allocated = task.Allocation?.Generic ?? [],
+            Shared = task.Allocation?.Shared ?? [],
             RegistryAuth = NeedsNoPull(task) || service is null
                 ? ""
                 : PullCredentials.For(state, service, spec.Template.AllImages()),

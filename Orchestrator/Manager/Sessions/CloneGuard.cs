@@ -12,12 +12,12 @@ internal sealed class CloneGuard(SessionsContext context)
     /// <summary>A clone that has not connected for this long is gone. Agents retry at least every 12 s.</summary>
     private static readonly TimeSpan Expiry = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _refused = new();
+    private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _rejected = new();
     private readonly DateTimeOffset _startedAt = context.Sessions.Now;
 
     /// <summary>Stores a clone's address, to keep rejecting it while the original restarts or reconnects.</summary>
     /// <param name="address">the source address of the request</param>
-    /// <exception cref="RefusedException">another host is connected as that node</exception>
+    /// <exception cref="RejectedException">another host is connected as that node</exception>
     public async Task RequireOriginalAsync(NodeId node, string address, CancellationToken ct)
     {
         var isRecorded = address.Length > 0 && context.State.Node(node)?.CloneAddress == address;
@@ -26,7 +26,7 @@ internal sealed class CloneGuard(SessionsContext context)
         if (!isRecorded && !hasOtherSession)
             return;
         var now = context.Sessions.Now;
-        var attempts = _refused.AddOrUpdate(
+        var attempts = _rejected.AddOrUpdate(
             (node, address), new Attempts(now, now), (_, old) => old with { Last = now });
         // Only a later heartbeat proves that the original is alive: one may have been in flight at the first attempt.
         var isOriginalAlive = context.Sessions.LastSeen.GetValueOrDefault(node.Value).At
@@ -34,15 +34,15 @@ internal sealed class CloneGuard(SessionsContext context)
         if (!isRecorded && isOriginalAlive && context.State.Format >= Formats.Version05)
             await context.Nodes.ChangeAsync(
                 node, row => row.CloneAddress.Length == 0 ? row with { CloneAddress = address } : null, ct);
-        throw new RefusedException(StatusCodes.Status409Conflict,
+        throw new RejectedException(StatusCodes.Status409Conflict,
             $"another host is connected as node {node}, so this host is probably a clone");
     }
 
     public async Task ClearExpiredAsync(CancellationToken ct)
     {
         var oldest = context.Sessions.Now - Expiry;
-        foreach (var expired in _refused.Where(pair => pair.Value.Last < oldest))
-            _refused.TryRemove(expired);
+        foreach (var expired in _rejected.Where(pair => pair.Value.Last < oldest))
+            _rejected.TryRemove(expired);
         if (_startedAt > oldest)
             return; // too early to tell: stored clones may not have tried this leader yet
         try
@@ -57,7 +57,7 @@ internal sealed class CloneGuard(SessionsContext context)
         }
 
         bool IsExpired(Node node) =>
-            node.CloneAddress.Length > 0 && !_refused.ContainsKey((node.Id, node.CloneAddress));
+            node.CloneAddress.Length > 0 && !_rejected.ContainsKey((node.Id, node.CloneAddress));
     }
 
     private sealed record Attempts(DateTimeOffset First, DateTimeOffset Last);

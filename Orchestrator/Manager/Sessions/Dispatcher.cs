@@ -109,15 +109,15 @@ public sealed class Dispatcher
     }
 
     /// <summary>Asks the agent to open a stream (logs, exec) to a manager. Does not wait for a session.</summary>
-    internal InviteOutcome Invite(NodeId node, StreamInvitation invitation)
+    internal DialBackOutcome SendDialBack(NodeId node, DialBackMessage dialBack)
     {
         if (_shared.Sessions.Find(node) is not { IsStarted: true, Hello: { } hello } session)
             return _context.Store.Current.Node(node) is { IsDown: false }
-                ? InviteOutcome.NoSession
-                : InviteOutcome.NodeDown;
+                ? DialBackOutcome.NoSession
+                : DialBackOutcome.NodeDown;
         if (!hello.SupportsStreams) // version 0.2 and earlier
-            return InviteOutcome.Unsupported;
-        return session.TrySend(invitation) ? InviteOutcome.Sent : InviteOutcome.NoSession;
+            return DialBackOutcome.Unsupported;
+        return session.TrySend(dialBack) ? DialBackOutcome.Sent : DialBackOutcome.NoSession;
     }
 
     internal async Task LeaveAsync(NodeId node, CancellationToken ct)
@@ -155,7 +155,7 @@ public sealed class Dispatcher
             _shared.Table = next;
             if (next.Version != before.Version)
                 _routesChanged.Set();
-            if (!next.Handovers.IsEmpty)
+            if (!next.Cutovers.IsEmpty)
                 _domainMoving.Set();
             return next;
         }

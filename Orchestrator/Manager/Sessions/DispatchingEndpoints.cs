@@ -44,7 +44,7 @@ public static class DispatchingEndpoints
         Post(ClusterPaths.Session, SessionAsync).Requires(Verb.Create, "agent-session");
         Post(ClusterPaths.Logs + "/{requestId}", LogsAsync).Requires(Verb.Create, "log");
         Post(ClusterPaths.ManagerLogs, ManagerLogsAsync).Requires(Verb.Read, "log");
-        Post(ClusterPaths.Invite, InviteAsync).Requires(Verb.Create, "stream-invitation");
+        Post(ClusterPaths.Invite, SendDialBackAsync).Requires(Verb.Create, "stream-invitation");
         Post(ClusterPaths.Usage, UsageAsync).Requires(Verb.Read, "usage");
 
         IEndpointConventionBuilder Post(string path, Func<HttpContext, Dispatcher, CancellationToken, Task> handle) =>
@@ -56,7 +56,7 @@ public static class DispatchingEndpoints
     {
         var cluster = ClusterOf(store.Current);
         if (cluster.Rotation is not null)
-            throw new RefusedException(StatusCodes.Status409Conflict, CaRotations.JoinRefusal);
+            throw new RejectedException(StatusCodes.Status409Conflict, CaRotations.JoinRejection);
         context.Response.ContentType = "application/x-pem-file";
         return context.Response.WriteAsync(cluster.CaCertificate, context.RequestAborted);
     }
@@ -71,7 +71,7 @@ public static class DispatchingEndpoints
     }
 
     private static Cluster ClusterOf(StateSnapshot state) => state.Cluster
-        ?? throw new RefusedException(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
+        ?? throw new RejectedException(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
 
     /// <summary>Only the leader checks join tokens: a follower may not know of a rotation yet.</summary>
     private static async ValueTask<Caller> AuthenticateJoinAsync(HttpContext context, LeaderGate gate)
@@ -126,7 +126,7 @@ public static class DispatchingEndpoints
         var request = await ReadAsync<EngineUseRequest>(context, EngineUseRequest.MaxBytes, ct);
         var state = store.Current;
         var node = state.Node(ClusterCall.PeerOf(context).NodeId)
-            ?? throw new RefusedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
+            ?? throw new RejectedException(StatusCodes.Status403Forbidden, "this node was removed from the cluster");
         await WriteAsync(context, EngineUses.Of(state, node, request), ct);
     }
 
@@ -157,7 +157,7 @@ public static class DispatchingEndpoints
         {
             // The reader or the agent disconnected: respond as for a late upload.
         }
-        throw new RefusedException(StatusCodes.Status404NotFound, "this log stream has no reader");
+        throw new RejectedException(StatusCodes.Status404NotFound, "this log stream has no reader");
     }
 
     private static async Task ManagerLogsAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
@@ -175,12 +175,12 @@ public static class DispatchingEndpoints
         await FrameStream.WriteFrameAsync<LogMessage>(context.Response.Body, new LogEnd(), ct);
     }
 
-    private static async Task InviteAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
+    private static async Task SendDialBackAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)
     {
         dispatcher.Enrollment.RequireManager(ClusterCall.PeerOf(context));
-        var request = await ReadAsync<InviteRequest>(context, MaxBodyBytes, ct);
-        var outcome = dispatcher.Invite(request.NodeId, request.Invitation);
-        await WriteAsync(context, new InviteResponse { Outcome = outcome }, ct);
+        var request = await ReadAsync<DialBackRequest>(context, MaxBodyBytes, ct);
+        var outcome = dispatcher.SendDialBack(request.NodeId, request.DialBack);
+        await WriteAsync(context, new DialBackResponse { Outcome = outcome }, ct);
     }
 
     private static Task UsageAsync(HttpContext context, Dispatcher dispatcher, CancellationToken ct)

@@ -17,27 +17,27 @@ public static class LeaderEndpoint
     /// <param name="next">waits for a leader of a later term than the given one; returns null if this manager is not
     /// currently a Raft member</param>
     public static void Map(
-        IEndpointRouteBuilder routes, Func<ulong, CancellationToken, Task<LeaderNotice?>> next) =>
+        IEndpointRouteBuilder routes, Func<ulong, CancellationToken, Task<LeaderInfo?>> next) =>
         routes.MapGet(ClusterPaths.Leader, context => ServeAsync(context, next)).Requires(Verb.Read, "leader");
 
     private static async Task ServeAsync(
-        HttpContext context, Func<ulong, CancellationToken, Task<LeaderNotice?>> next)
+        HttpContext context, Func<ulong, CancellationToken, Task<LeaderInfo?>> next)
     {
         var server = context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, server);
-        LeaderNotice? notice;
+        LeaderInfo? leaderInfo;
         try
         {
-            notice = await next(TermIn(context), linked.Token);
+            leaderInfo = await next(TermIn(context), linked.Token);
         }
         catch (OperationCanceledException) when (server.IsCancellationRequested)
         {
-            notice = null;
+            leaderInfo = null;
         }
-        if (notice is null)
-            throw new RefusedException(
+        if (leaderInfo is null)
+            throw new RejectedException(
                 StatusCodes.Status503ServiceUnavailable, "this manager is not currently a member of the Raft group");
-        await ClusterCall.WriteAsync(context, RecordSerializer.Serialize(notice), context.RequestAborted);
+        await ClusterCall.WriteAsync(context, RecordSerializer.Serialize(leaderInfo), context.RequestAborted);
     }
 
     private static ulong TermIn(HttpContext context) =>
@@ -45,6 +45,6 @@ public static class LeaderEndpoint
             context.Request.Query[ClusterPaths.AfterTerm], NumberStyles.None, CultureInfo.InvariantCulture,
             out var term)
             ? term
-            : throw new RefusedException(
+            : throw new RejectedException(
                 StatusCodes.Status400BadRequest, $"'{ClusterPaths.AfterTerm}' must be a Raft term (an integer)");
 }

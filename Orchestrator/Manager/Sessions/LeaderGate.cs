@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Sessions;
 internal sealed class LeaderGate(Func<Dispatcher?> leading, Func<string> leaderAddress)
 {
     /// <param name="handle">its token is cancelled when the client disconnects or leadership is lost</param>
-    /// <exception cref="RefusedException">this manager is not, or is no longer, the leader</exception>
+    /// <exception cref="RejectedException">this manager is not, or is no longer, the leader</exception>
     public async Task ServeAsync(HttpContext context, Func<Dispatcher, CancellationToken, Task> handle)
     {
         var aborted = context.RequestAborted;
@@ -27,10 +27,10 @@ internal sealed class LeaderGate(Func<Dispatcher?> leading, Func<string> leaderA
         }
     }
 
-    private RefusedException NotLeader()
+    private RejectedException NotLeader()
     {
         var leader = leaderAddress();
-        return new RefusedException(
+        return new RejectedException(
             StatusCodes.Status503ServiceUnavailable,
             "this manager is not the leader: " + (leader.Length > 0
                 ? $"the leader is at {leader}"

@@ -29,7 +29,7 @@ internal static class LeaderMinReady
         if (!hasJustStarted)
             return reported;
         var isOldAgent =
-            state.Node(task.NodeId!.Value)?.Description.Abilities.HasFlag(AgentAbilities.DataSafety) == false;
+            state.Node(task.NodeId!.Value)?.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety) == false;
         if (!isOldAgent || MinReadyPeriods.Of(state, task) is not { Ticks: > 0 } period)
             return reported;
         // An agent cannot detect ports without the process id, so such a task is assumed to listen.

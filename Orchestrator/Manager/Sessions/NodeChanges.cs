@@ -31,8 +31,8 @@ internal static class NodeChanges
     {
         if (state.Format < Formats.Networks && description.Networking is not null)
             description = description with { Networking = null };
-        if (state.Format < Formats.Images && description.Abilities != AgentAbilities.None)
-            description = description with { Abilities = AgentAbilities.None };
+        if (state.Format < Formats.Images && description.Capabilities != AgentCapabilities.None)
+            description = description with { Capabilities = AgentCapabilities.None };
         if (state.Format < Formats.Volumes && description.Volumes is not null)
             description = description with { Volumes = null };
         if (description.Volumes is { } inventory)

@@ -109,7 +109,7 @@ internal static class NodeLiveness
     public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog heartbeats, DateTimeOffset now)
     {
         if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false }
-            || !node.Description.Abilities.HasFlag(AgentAbilities.ProbesAndFencing))
+            || !node.Description.Capabilities.HasFlag(AgentCapabilities.ProbesAndFencing))
             return false;
         var lastContact = heartbeats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : heartbeats.StartedAt;
         var leaseEnd = lastContact + ExclusiveServices.Lease + ExclusiveServices.Margin;

@@ -9,9 +9,9 @@ internal sealed class SessionPlugins
 
     /// <summary>The first set is sent even if it is empty, to replace that of an earlier session.</summary>
     /// <returns>null if the agent has the current set, or does not support plugins</returns>
-    public PluginSet? Next(StateSnapshot state, AgentAbilities abilities)
+    public PluginSet? Next(StateSnapshot state, AgentCapabilities capabilities)
     {
-        if (!abilities.HasFlag(AgentAbilities.Plugins))
+        if (!capabilities.HasFlag(AgentCapabilities.Plugins))
             return null;
         // A manager takes its other plugins from its own state.
         var plugins = state.PluginsOn(NodeRole.Worker);

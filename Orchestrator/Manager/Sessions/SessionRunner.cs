@@ -62,8 +62,8 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     // No change affected this node, but its last view keeps old routes in memory until it is refreshed.
                     session.Wake();
                     break;
-                case NetworkReceipt receipt:
-                    session.Networks.Acknowledge(receipt.Number);
+                case NetworkAck ack:
+                    session.Networks.Acknowledge(ack.Number);
                     // Releases the task stops that were delayed until this node had the new routes.
                     context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion);
                     break;

@@ -34,7 +34,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
 
     private NodeDescription Description => Volatile.Read(ref _description);
 
-    private bool Supports(AgentAbilities ability) => Description.Abilities.HasFlag(ability);
+    private bool Supports(AgentCapabilities capability) => Description.Capabilities.HasFlag(capability);
 
     public void OnHello(AgentHello hello)
     {
@@ -88,19 +88,19 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
             return;
         await SendNetworksAsync(table, ct);
         // Version 0.1 cannot parse this message, and gets no task that needs files.
-        if (Supports(AgentAbilities.TaskFiles))
-            foreach (var files in _files.Next(state, session.Node, Supports(AgentAbilities.SecretDrivers)))
+        if (Supports(AgentCapabilities.TaskFiles))
+            foreach (var files in _files.Next(state, session.Node, Supports(AgentCapabilities.SecretDrivers)))
                 await SendAsync(files, ct);
         // The Teams ability includes namespaces and service account tokens.
-        if (Supports(AgentAbilities.Teams) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
+        if (Supports(AgentCapabilities.MultiTenancy) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
             await SendAsync(tokens, ct);
         await SendAssignmentsAsync(state, ct);
-        if (Supports(AgentAbilities.SecretDrivers))
+        if (Supports(AgentCapabilities.SecretDrivers))
             foreach (var provided in secrets.Next(state))
                 await SendAsync(provided, ct);
         if (_volumes.Next(state, Description) is { } volumes)
             await SendAsync(volumes, ct);
-        if (_plugins.Next(state, Description.Abilities) is { } plugins)
+        if (_plugins.Next(state, Description.Capabilities) is { } plugins)
             await SendAsync(plugins, ct);
     }
 
@@ -169,7 +169,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     {
         if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)
             return;
-        if (session.Networks.Next(table, self, Supports(AgentAbilities.Gateway)) is { } set)
+        if (session.Networks.Next(table, self, Supports(AgentCapabilities.Gateway)) is { } set)
             await SendAsync(set, ct);
         else
             context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion);
@@ -178,8 +178,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
         var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.DelayedStops.IsHeld, lacksNamespaces: !Supports(AgentAbilities.Teams),
-            lacksPods: !Supports(AgentAbilities.Pods), lacksDrivers: !Supports(AgentAbilities.SecretDrivers));
+            _view, state, session.Node, context.DelayedStops.IsDelayed, lacksNamespaces: !Supports(AgentCapabilities.MultiTenancy),
+            lacksPods: !Supports(AgentCapabilities.Pods), lacksDrivers: !Supports(AgentCapabilities.SecretDrivers));
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)
             return;

@@ -22,9 +22,9 @@ internal sealed record SessionsContext(
     }
 
     /// <summary>Task stops that are delayed until the nodes no longer route to those tasks.</summary>
-    public HeldStops DelayedStops { get; } = new(Sessions, Dispatch.Time);
+    public DelayedStops DelayedStops { get; } = new(Sessions, Dispatch.Time);
 
-    public UsageIntake Usage { get; } = new(Dispatch, Sessions);
+    public UsageCollector Usage { get; } = new(Dispatch, Sessions);
 
     public SecretFetcher Secrets { get; } = new(Dispatch);
 

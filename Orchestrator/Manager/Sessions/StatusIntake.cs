@@ -74,7 +74,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     {
         var acknowledged = batch.Where(item => !IsLeaseRenewal(item) || MayRenewLease(item.Session.Node));
         foreach (var last in acknowledged.GroupBy(item => item.Session).Select(group => group.Last()))
-            last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
+            last.Session.TrySend(new StatusAck { Number = last.Report.Number });
     }
 
     /// <summary>While it waits, marks tasks as running once their min-ready period has ended. This is done here because

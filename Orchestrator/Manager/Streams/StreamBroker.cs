@@ -5,9 +5,9 @@ namespace Orchestrator.Manager.Streams;
 
 /// <summary>Opens streams from this manager to agents. The leader only delivers an invitation, and the agent connects
 /// directly to this manager, so an open stream does not depend on the leader.</summary>
-/// <param name="invite">delivers the invitation for a stream id to a node</param>
+/// <param name="sendDialBack">delivers the invitation for a stream id to a node</param>
 internal sealed class StreamBroker(
-    Func<NodeId, string, CancellationToken, Task<InviteOutcome>> invite, TimeProvider time, IdSource ids)
+    Func<NodeId, string, CancellationToken, Task<DialBackOutcome>> sendDialBack, TimeProvider time, IdSource ids)
 {
     /// <summary>Covers an election and the agent's reconnection.</summary>
     public static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(10);
@@ -30,7 +30,7 @@ internal sealed class StreamBroker(
         var isOpen = false;
         try
         {
-            var stream = await InviteAsync(id, pending, limit.Token);
+            var stream = await AwaitDialBackAsync(id, pending, limit.Token);
             await HandshakeAsync(stream, request, limit.Token);
             isOpen = true;
             return stream;
@@ -72,19 +72,19 @@ internal sealed class StreamBroker(
         }
     }
 
-    private async Task<NodeStream> InviteAsync(string id, PendingStream pending, CancellationToken ct)
+    private async Task<NodeStream> AwaitDialBackAsync(string id, PendingStream pending, CancellationToken ct)
     {
         Task connected = pending.Connected.Task;
         while (!connected.IsCompleted)
         {
             ct.ThrowIfCancellationRequested();
-            pending.Outcome = await invite(pending.Node, id, ct);
-            if (pending.Outcome is InviteOutcome.NodeDown or InviteOutcome.Unsupported)
+            pending.Outcome = await sendDialBack(pending.Node, id, ct);
+            if (pending.Outcome is DialBackOutcome.NodeDown or DialBackOutcome.Unsupported)
                 throw new NodeStreamException(pending.Outcome);
-            await connected.WaitAsync(pending.Outcome == InviteOutcome.Sent ? ResendInterval : RetryInterval, time, ct)
+            await connected.WaitAsync(pending.Outcome == DialBackOutcome.Sent ? ResendInterval : RetryInterval, time, ct)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        pending.Outcome = InviteOutcome.Sent;
+        pending.Outcome = DialBackOutcome.Sent;
         return await pending.Connected.Task;
     }
 
@@ -111,6 +111,6 @@ internal sealed class StreamBroker(
         public TaskCompletionSource<NodeStream> Connected { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public InviteOutcome Outcome { get; set; }
+        public DialBackOutcome Outcome { get; set; }
     }
 }

@@ -24,7 +24,7 @@ internal static class StreamEndpoint
         var (id, node) = ((string)http.Request.RouteValues["id"]!, ClusterCall.PeerOf(http).NodeId);
         if (broker?.Expects(id, node) != true
             || http.Features.Get<IHttpExtendedConnectFeature>() is not { IsExtendedConnect: true } connect)
-            throw new RefusedException(StatusCodes.Status404NotFound, "this manager does not expect that stream");
+            throw new RejectedException(StatusCodes.Status404NotFound, "this manager does not expect that stream");
         StreamingBody.Allow(http);
         await using var stream = new NodeStream(await connect.AcceptAsync(), http.RequestAborted);
         var stopping = http.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Clustering;
 
 /// <summary>Renews the node's certificate long before expiry, and at once if its role or CA changes.</summary>
-internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustReconciler trust)
+internal sealed partial class CertificateRenewal(AgentContext agent, ManagerList managers, TrustReconciler trust)
 {
     /// <summary>A timer cannot exceed a few weeks, and the wall clock may be changed.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
@@ -45,14 +45,14 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
     private bool IsDue(DateTimeOffset due) => due <= agent.Now;
 
     private bool IsUpToDate(NodeIdentity identity) =>
-        (roster.Settings.Role ?? identity.Role) == identity.Role && trust.AcceptsIssuerOf(identity);
+        (managers.Settings.Role ?? identity.Role) == identity.Role && trust.AcceptsIssuerOf(identity);
 
     /// <returns>true if the certificate is now up to date</returns>
     private async Task<bool> TryAsync(DateTimeOffset due, CancellationToken ct)
     {
         if (!IsDue(due) && IsUpToDate(agent.Identity.Current))
             return true;
-        if (roster.Current is not { } manager)
+        if (managers.Current is not { } manager)
             return false;
         try
         {

@@ -126,7 +126,7 @@ public sealed class JoinClient(TimeProvider clock)
         using var response = await client.SendAsync(request, ct);
         return response.IsSuccessStatusCode
             ? await response.Content.ReadAsByteArrayAsync(ct)
-            : throw JoinProblems.Refusal(
+            : throw JoinProblems.Rejection(
                 client.BaseAddress!.Authority, response, await response.Content.ReadAsStringAsync(ct));
     }
 

@@ -30,5 +30,5 @@ public enum JoinFailure
     Unavailable,
 
     /// <summary>The manager rejected the request for another reason.</summary>
-    Refused,
+    Rejected,
 }

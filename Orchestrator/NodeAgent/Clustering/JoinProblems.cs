@@ -26,7 +26,7 @@ internal static class JoinProblems
         _ => null,
     };
 
-    public static JoinException Refusal(string manager, HttpResponseMessage response, string text)
+    public static JoinException Rejection(string manager, HttpResponseMessage response, string text)
     {
         var reason = text.Trim().Length > 0 ? text.Trim() : $"status {(int)response.StatusCode}";
         return response.StatusCode switch
@@ -40,7 +40,7 @@ internal static class JoinProblems
             {
                 Leader = LeaderHint.Read(response),
             },
-            _ => new JoinException(JoinFailure.Refused, $"the manager at {manager} refused the request: {reason}"),
+            _ => new JoinException(JoinFailure.Rejected, $"the manager at {manager} refused the request: {reason}"),
         };
     }
 

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Clustering;
 /// <param name="replaced">called after the node's identity was replaced</param>
 /// <param name="issuerChanged">called when <see cref="AcceptsIssuerOf"/> may give another result</param>
 internal sealed partial class TrustReconciler(
-    AgentContext agent, ManagerRoster roster, Action replaced, Action issuerChanged)
+    AgentContext agent, ManagerList managers, Action replaced, Action issuerChanged)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(30));
 
@@ -68,7 +68,7 @@ internal sealed partial class TrustReconciler(
         {
             await _settingsChanged.WaitAsync(ct);
             if (_desired is { } desired && !IsApplied(desired))
-                await Task.Delay(desired.Spread * agent.Randomness.Next(), agent.Clock, ct);
+                await Task.Delay(desired.MaxJitter * agent.Randomness.Next(), agent.Clock, ct);
             for (var failures = 1; !TryApply(); failures++)
                 await Task.Delay(Retry.Delay(failures, agent.Randomness.Next()), agent.Clock, ct);
         }
@@ -80,7 +80,7 @@ internal sealed partial class TrustReconciler(
         while (true)
         {
             await _mayHaveMissedRotation.WaitAsync(ct);
-            foreach (var manager in roster.Known)
+            foreach (var manager in managers.Known)
                 if (await TryCatchUpAsync(manager, LogLevel.Warning, ct))
                     break;
             var pause = Retry.Delay(Interlocked.Increment(ref _failedCatchUps), agent.Randomness.Next());
@@ -129,7 +129,7 @@ internal sealed partial class TrustReconciler(
     }
 
     /// <summary>Applies missed CA rotations from a manager, if the new CA chains to a trusted one.</summary>
-    public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusalLevel, CancellationToken ct)
+    public async Task<bool> TryCatchUpAsync(string manager, LogLevel rejectionLevel, CancellationToken ct)
     {
         var identity = agent.Identity.Current;
         try
@@ -146,7 +146,7 @@ internal sealed partial class TrustReconciler(
             or UnauthorizedAccessException)
         {
             var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken };
-            LogNotCaughtUp(isExpected ? LogLevel.Debug : refusalLevel, manager, e.Message);
+            LogNotCaughtUp(isExpected ? LogLevel.Debug : rejectionLevel, manager, e.Message);
             return false;
         }
     }

@@ -43,7 +43,7 @@ internal sealed class ManagerProbe(TimeProvider time)
                 MaxResponseContentBufferSize = MaxResponseBytes,
             };
             var url = new Uri($"https://{address}{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}=0");
-            return RecordSerializer.Deserialize<LeaderNotice>(await client.GetByteArrayAsync(url, limited)).Address;
+            return RecordSerializer.Deserialize<LeaderInfo>(await client.GetByteArrayAsync(url, limited)).Address;
         }, ct);
 
     public static SearchFailure FailureOf(PeerException error) => new(

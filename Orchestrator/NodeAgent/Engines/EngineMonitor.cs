@@ -158,12 +158,12 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams // namespaces
-            | AgentAbilities.ServiceNames | AgentAbilities.VolumeTransfers | AgentAbilities.Plugins
-            | AgentAbilities.CaRotation | AgentAbilities.UsageReports | AgentAbilities.SecretDrivers
-            | AgentAbilities.DataSafety | AgentAbilities.SafeRestores | AgentAbilities.OneOffs
-            | AgentAbilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentAbilities.Volumes : 0)
-            | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),
+        Capabilities = OptionRules.SupportedCapabilities | AgentCapabilities.Conditions | AgentCapabilities.MultiTenancy // namespaces
+            | AgentCapabilities.ServiceNames | AgentCapabilities.VolumeTransfers | AgentCapabilities.Plugins
+            | AgentCapabilities.CaRotation | AgentCapabilities.UsageReports | AgentCapabilities.SecretDrivers
+            | AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores | AgentCapabilities.OneOffs
+            | AgentCapabilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
+            | (agent.Files.IsAvailable ? AgentCapabilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),
     };
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]

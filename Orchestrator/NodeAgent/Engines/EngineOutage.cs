@@ -35,7 +35,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
 
     private static TaskStatus FinalStatusOf(TaskRecord task, bool hasRun, DateTimeOffset now)
     {
-        var ended = TaskEnd.OnShutdown(null, now) with
+        var ended = TerminalStatus.OnShutdown(null, now) with
         {
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
             Containers =
@@ -45,7 +45,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
                     : container),
             ],
         };
-        if (task.Pod?.Ending is { } savedFinalStatus)
+        if (task.Pod?.FinalStatus is { } savedFinalStatus)
             return savedFinalStatus with
             {
                 Timestamp = now, Container = savedFinalStatus.Container ?? ended.Container,
@@ -60,7 +60,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             };
         var failed = ended with { State = TaskState.Failed, Message = "failed" };
         return task.Unhealthy
-            ? failed.WithError(TaskEnd.UnhealthyReason(task))
+            ? failed.WithError(TerminalStatus.UnhealthyReason(task))
             : failed.WithError(LegacyMessages.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
     }
 

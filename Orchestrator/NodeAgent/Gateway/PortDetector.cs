@@ -78,20 +78,20 @@ internal static class PortDetector
         };
 
     /// <returns>null if no further scan is needed</returns>
-    public static Step? NextScan(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    public static Step? NextScan(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
-        if (!IsScanning(task) || seen.Container.Pid == 0)
+        if (!IsScanning(task) || observed.Container.Pid == 0)
             return null;
         var interval = task.Scan switch
         {
             null => TimeSpan.FromTicks( // no port is open yet, so back off to a tenth of the container's age
-                Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, MinInterval.Ticks, MaxInterval.Ticks)),
+                Math.Clamp(AgeOf(task, observed.Container, now).Ticks / 10, MinInterval.Ticks, MaxInterval.Ticks)),
             { ChangedAt: null } => MaxInterval, // the ports are stable
             _ => StableTime,
         };
-        return seen.ProbedAt is { } last && last <= now && now < last + interval
+        return observed.ProbedAt is { } last && last <= now && now < last + interval
             ? new Step.Wait(last + interval) { IsWatching = true }
-            : new ScanPorts(seen.Container, now);
+            : new ScanPorts(observed.Container, now);
     }
 
     public static TaskAndContainer WithScanResult(TaskAndContainer view, ScanPorts call, IEnumerable<uint> ports)
@@ -104,7 +104,7 @@ internal static class PortDetector
             scan = scan with { ChangedAt = null, WatchUntil = null }; // this was the last scan
         return new TaskAndContainer(
             scan == before ? view.Task : view.Task with { Scan = scan },
-            view.Seen is InspectResult.Seen seen ? seen with { ProbedAt = at } : view.Seen);
+            view.Observed is InspectResult.Present observed ? observed with { ProbedAt = at } : view.Observed);
     }
 
     /// <summary>Marks the ports as stable once they have not changed for <see cref="StableTime"/>. An empty scan is

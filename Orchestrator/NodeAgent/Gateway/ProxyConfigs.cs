@@ -14,7 +14,7 @@ internal static class ProxyConfigs
     /// <param name="desired">the cluster state, and the tasks that are joining networks on this node</param>
     /// <param name="before">the previous configuration. A service that has left the mesh keeps its virtual IPs in the
     /// proxy, because its open connections still pass through the proxy</param>
-    internal static ProxyConfig Of(NetworkIntent desired, ProxyConfig? before = null)
+    internal static ProxyConfig Of(DesiredNetworkState desired, ProxyConfig? before = null)
     {
         var view = desired.View;
         var retained = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
@@ -24,7 +24,7 @@ internal static class ProxyConfigs
         var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
-        var serving = view.Tasks.Values.Where(task => (task.Serves || task.AwaitsMinReady) && !task.Addresses.IsEmpty)
+        var serving = view.Tasks.Values.Where(task => (task.IsReady || task.AwaitsMinReady) && !task.Addresses.IsEmpty)
             .ToLookup(task => task.Service);
         return new ProxyConfig
         {
@@ -54,11 +54,11 @@ internal static class ProxyConfigs
 
     /// <summary>Whether the mesh would intercept a starting task's first connection and identify the task.</summary>
     /// <param name="mesh">the redirection that the node's nftables rules currently implement</param>
-    internal static bool IsMeshReady(NetworkIntent desired, MeshRedirect mesh, TaskId id)
+    internal static bool IsMeshReady(DesiredNetworkState desired, MeshRedirect mesh, TaskId id)
     {
-        if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
+        if (mesh.HasFailed || desired.PreparedTasks.GetValueOrDefault(id) is not { } prepared)
             return true;
-        var networks = WithoutIngress(desired, joining.Networks.Select(joined => joined.Network.Id));
+        var networks = WithoutIngress(desired, prepared.Networks.Select(joined => joined.Network.Id));
         var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
         if (targets.Length == 0)
             return true;
@@ -78,7 +78,7 @@ internal static class ProxyConfigs
 
     private static ImmutableArray<string> WithSnatAddresses(ImmutableArray<string> ranges) => ranges.IsEmpty
         ? ranges
-        : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSource}/{(range.IsIpv6 ? 128 : 32)}")];
+        : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSnatAddress}/{(range.IsIpv6 ? 128 : 32)}")];
 
     /// <summary>The services with a domain, or in the mesh on one of the networks. Their tasks are not set.</summary>
     private static ImmutableArray<ProxyService> ServicesOf(
@@ -136,7 +136,7 @@ internal static class ProxyConfigs
                 .Select(alias => new MeshTarget(alias.Address, alias.Port))));
 
     /// <summary>The networks from which clients reach the proxy: each overlay, and the link from the host.</summary>
-    private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkIntent desired)
+    private static ImmutableArray<ProxyNetwork> NetworksOf(DesiredNetworkState desired)
     {
         var withDomains = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })
             .SelectMany(service => service.Endpoints, (service, endpoint) => (endpoint.Network, service.Id))
@@ -153,14 +153,14 @@ internal static class ProxyConfigs
         ];
     }
 
-    private static HashSet<NetworkId> LocalNetworks(NetworkIntent desired) => WithoutIngress(
+    private static HashSet<NetworkId> LocalNetworks(DesiredNetworkState desired) => WithoutIngress(
         desired,
         desired.View.Tasks.Values.Where(task => task.Node == desired.View.Self)
             .SelectMany(task => task.Addresses).Select(address => address.Network)
-            .Concat(desired.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
+            .Concat(desired.PreparedTasks.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
 
     /// <summary>Tasks cannot call each other on the ingress network.</summary>
-    private static HashSet<NetworkId> WithoutIngress(NetworkIntent desired, IEnumerable<NetworkId> networks) =>
+    private static HashSet<NetworkId> WithoutIngress(DesiredNetworkState desired, IEnumerable<NetworkId> networks) =>
         [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 
     private static ProxyService ConfigOf(RoutedService service, HashSet<NetworkId> networks) => new()

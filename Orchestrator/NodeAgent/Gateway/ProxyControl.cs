@@ -25,7 +25,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
 
     /// <summary>Receives the services that need a task, until cancelled or until the proxy exits.</summary>
     /// <returns>at once if the proxy is too old to queue requests</returns>
-    public async Task WatchDemandAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
+    public async Task WatchActivationsAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
@@ -33,10 +33,10 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
             await socket.ConnectAsync(
                 new UnixDomainSocketEndPoint(Path.Combine(directory, ProxyFiles.Socket(pid))), ct);
             await using var stream = new NetworkStream(socket);
-            await FrameStream.WriteFrameAsync(stream, new ProxyRequest { WatchesDemand = true }, ct);
+            await FrameStream.WriteFrameAsync(stream, new ProxyRequest { WatchesActivations = true }, ct);
             while (await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, ct)
-                is { Demand.IsEmpty: false } report)
-                received(report.Demand);
+                is { Activations.IsEmpty: false } report)
+                received(report.Activations);
         }
         catch (Exception e) when (e is IOException or SocketException or InvalidDataException
             or OperationCanceledException)

@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// </summary>
 /// <param name="router">the path of the network namespace in which the node routes overlay traffic</param>
 internal sealed partial class ProxyReconciler(
-    NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
+    NetworkTools tools, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
     : IDisposable
 {
     private const int MaxErrorLength = 1000;
@@ -31,9 +31,9 @@ internal sealed partial class ProxyReconciler(
     private readonly SemaphoreSlim _applyLock = new(1);
 
     private readonly SocketMatchProbe _socketMatch =
-        new(ct => ProxyRules.ProbeSocketMatchAsync(programs, settings.HasIpv6, ct), time, logger);
+        new(ct => ProxyRules.ProbeSocketMatchAsync(tools, settings.HasIpv6, ct), time, logger);
 
-    private NetworkIntent? _desired;
+    private DesiredNetworkState? _desired;
     private ProxyConfig _config = new();
     private byte[] _serialized = [];
 
@@ -103,7 +103,7 @@ internal sealed partial class ProxyReconciler(
 
     /// <summary>On return, every proxy is configured or was killed. Failures go to <see cref="Error"/>.</summary>
     /// <param name="desired">the desired state, whose routes are already in the kernel</param>
-    internal async Task ApplyAsync(NetworkIntent desired, CancellationToken ct)
+    internal async Task ApplyAsync(DesiredNetworkState desired, CancellationToken ct)
     {
         using var permit = await _applyLock.AcquireAsync(ct);
         try
@@ -131,7 +131,7 @@ internal sealed partial class ProxyReconciler(
 
     public void Dispose() => _applyLock.Dispose();
 
-    private async Task<string> ReconcileAsync(NetworkIntent desired, CancellationToken ct)
+    private async Task<string> ReconcileAsync(DesiredNetworkState desired, CancellationToken ct)
     {
         if (!ReferenceEquals(desired, _desired))
         {

@@ -85,8 +85,8 @@ internal static class ProxyRules
 
     /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
     /// <exception cref="NetworkException">the kernel refuses them</exception>
-    internal static Task ProbeSocketMatchAsync(NetworkPrograms programs, bool hasIpv6, CancellationToken ct) =>
-        programs.RunAsync("", NftInTemporaryNamespace, $$"""
+    internal static Task ProbeSocketMatchAsync(NetworkTools tools, bool hasIpv6, CancellationToken ct) =>
+        tools.RunAsync("", NftInTemporaryNamespace, $$"""
             table inet probe {
               chain balance { type nat hook prerouting priority dstnat;
                 {{MeshRules(80, "ip", hasSocketMatch: true)}}{{(hasIpv6

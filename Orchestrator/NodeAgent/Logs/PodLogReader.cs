@@ -15,7 +15,7 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
     public async Task WaitForMainAsync(TaskId task, CancellationToken ct)
     {
         while (runners.Find(task)?.View is { } view && !view.Task.Status.State.IsTerminal()
-            && view.Seen is not InspectResult.Seen { Container.State: not ContainerState.Created })
+            && view.Observed is not InspectResult.Present { Container.State: not ContainerState.Created })
             await Task.Delay(CheckInterval, agent.Clock, ct);
     }
 
@@ -48,7 +48,7 @@ internal sealed class PodLogReader(AgentContext agent, RunnerTable runners)
     {
         options = await CopyAsync(container, options, output, ct);
         while (options.Follow && runners.Find(container.TaskId)?.View is { } view && MayStartAgain(view.Task))
-            if (view.Seen is InspectResult.Seen { Container: var latest } && latest.StartedAt != container.StartedAt)
+            if (view.Observed is InspectResult.Present { Container: var latest } && latest.StartedAt != container.StartedAt)
                 options = await CopyAsync(container = latest, options, output, ct);
             else if (view.Task.Status.State.IsTerminal())
                 return;

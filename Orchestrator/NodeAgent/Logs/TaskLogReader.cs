@@ -126,9 +126,9 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         return view switch
         {
             // The cached view of a newly created container lacks some fields, such as the TTY flag.
-            { Seen: InspectResult.Seen { Container: { State: ContainerState.Created } created } } =>
+            { Observed: InspectResult.Present { Container: { State: ContainerState.Created } created } } =>
                 await agent.Runtime.InspectAsync(created.ContainerId, ct),
-            { Seen: InspectResult.Seen seen } => seen.Container,
+            { Observed: InspectResult.Present observed } => observed.Container,
             { Task.ContainerId.Length: > 0 } => await agent.Runtime.InspectAsync(view.Task.ContainerId, ct),
             _ => null,
         };

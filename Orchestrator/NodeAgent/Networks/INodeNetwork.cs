@@ -6,7 +6,7 @@ public interface INodeNetwork
     /// <summary>Whether this host supports networks, and if not, why.</summary>
     NodeNetworking Description { get; }
 
-    /// <summary>The sequence number up to which all <see cref="NetworkSet"/> updates have been applied.</summary>
+    /// <summary>The sequence number up to which all <see cref="NetworkUpdate"/> updates have been applied.</summary>
     ulong Applied { get; }
 
     /// <summary>Signals a new <see cref="Description"/>, <see cref="Applied"/> or activation request.</summary>
@@ -16,7 +16,7 @@ public interface INodeNetwork
     ImmutableArray<ServiceId> TakeActivationRequests();
 
     /// <summary>Accepts an update from the managers without blocking. A full update restarts the numbering.</summary>
-    void Receive(NetworkSet set);
+    void Receive(NetworkUpdate update);
 
     /// <summary>A session with the leader has ended or failed to open. The next starts with a full update.</summary>
     void OnSessionLost();

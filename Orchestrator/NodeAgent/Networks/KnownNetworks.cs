@@ -11,18 +11,18 @@ internal sealed class KnownNetworks
     /// <summary>Null until the first update.</summary>
     public ReceivedNetworks? Current => _current;
 
-    public void Apply(NetworkSet set)
+    public void Apply(NetworkUpdate update)
     {
-        var before = set.Complete || _current is null ? ReceivedNetworks.Empty : _current;
+        var before = update.Complete || _current is null ? ReceivedNetworks.Empty : _current;
         _current = new ReceivedNetworks(
             before.Networks
-                .RemoveRange(set.RemovedNetworks.Select(network => network.Value))
-                .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
+                .RemoveRange(update.RemovedNetworks.Select(network => network.Value))
+                .SetItems(update.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
             before.Attached
-                .RemoveRange(set.RemovedTasks.Select(task => task.Value))
-                .SetItems(set.Tasks.Where(task => task.IsStandalone && task.Node == set.Self)
+                .RemoveRange(update.RemovedTasks.Select(task => task.Value))
+                .SetItems(update.Tasks.Where(task => task.IsStandalone && task.Node == update.Self)
                     .Select(task => KeyValuePair.Create(task.Id.Value, task))));
-        Changed(set.Complete || !set.Networks.IsEmpty || !set.RemovedNetworks.IsEmpty);
+        Changed(update.Complete || !update.Networks.IsEmpty || !update.RemovedNetworks.IsEmpty);
     }
 }
 

@@ -22,7 +22,7 @@ internal sealed class NameBackends(NetworkView view)
         where entries.Any(entry => !SlotTargets.HasSlot(entry) || SlotTargets.Includes(entry, task.Name))
         from address in task.Addresses
         where address.Network == name.Spec.Network
-        select new NameBackend(service, task, address, task.Serves || (name.Spec.PublishNotReady && task.IsDesired));
+        select new NameBackend(service, task, address, task.IsReady || (name.Spec.PublishNotReady && task.IsDesired));
 
     /// <summary>The name's ports that the HTTP service mesh proxies to this service.</summary>
     public static IEnumerable<MappedPort> MeshPortsOf(RoutedName name, RoutedService service)

@@ -15,22 +15,22 @@ namespace Orchestrator.NodeAgent.Networks;
 /// <summary>The desired state of the host's data plane.</summary>
 /// <param name="View">the cluster's nodes, networks, services and tasks, as the managers sent them</param>
 /// <param name="Published">host ports that are forwarded to this node's tasks</param>
-/// <param name="Joining">the tasks that were prepared on this node, by ID</param>
-internal sealed record NetworkIntent(
-    NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> Joining)
+/// <param name="PreparedTasks">the tasks that were prepared on this node, by ID</param>
+internal sealed record DesiredNetworkState(
+    NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> PreparedTasks)
 {
     /// <summary>Networks that tasks of this node are on, or are about to be.</summary>
     internal ImmutableArray<RoutedNetwork> Networks =>
     [
         .. View.Networks.Values
-            .Concat(Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network))
+            .Concat(PreparedTasks.Values.SelectMany(task => task.Networks).Select(joined => joined.Network))
             .Where(network => network.EngineDriver.Length == 0)
             .DistinctBy(network => network.Id),
     ];
 
     /// <summary>A host is left untouched while its cluster uses no networks.</summary>
     internal bool NeedsRouter => Networks.Any(network => !network.Ingress) || !Published.IsEmpty
-        || !Joining.IsEmpty
+        || !PreparedTasks.IsEmpty
         || View.Services.Values.Any(service => !service.Ports.IsEmpty || service.Http is { Routes.IsEmpty: false })
         || View.Tasks.Values.Any(task => task.Node == View.Self && !task.Addresses.IsEmpty);
 }
@@ -46,15 +46,15 @@ internal sealed partial class NetworkReconciler : IDisposable
     private const int MinIpv6Mtu = 1280;
 
     private static readonly string LimitReached =
-        $"(limit reached: ports can be published on at most {OverlayAddresses.EntryLimit} addresses of a host)";
+        $"(limit reached: ports can be published on at most {OverlayAddresses.MaxDnatTargets} addresses of a host)";
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
-    private readonly NetworkPrograms _programs;
+    private readonly NetworkTools _tools;
     private readonly NodeNetworkSettings _settings;
     private readonly ILogger _logger;
     private readonly HostFirewall _firewall;
-    private readonly PortGuard _portGuard;
+    private readonly PortReserver _portReserver;
     private readonly Router _router;
     private readonly Tunnel _tunnel;
     private readonly Uplink _uplink;
@@ -73,7 +73,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private RouterState? _routerState;
 
     /// <summary>The last state that was fully applied; null if unknown.</summary>
-    private volatile NetworkIntent? _applied;
+    private volatile DesiredNetworkState? _applied;
 
     /// <summary>The last view for which conntrack entries were updated; null until this process has done so.</summary>
     private NetworkView? _conntrackView;
@@ -86,35 +86,35 @@ internal sealed partial class NetworkReconciler : IDisposable
     private volatile int _observedGeneration;
 
     /// <summary>The inputs of the last repair of the router's nftables sets.</summary>
-    private (NetworkIntent? Desired, string Links, string Resolvers) _lastSetRepairInputs;
+    private (DesiredNetworkState? Desired, string Links, string Resolvers) _lastSetRepairInputs;
     private string _hostRules = ""; // the host's nftables rules, as last written
     private string _hostListing = ""; // as nft listed them then, to detect external changes; empty if unknown
     private string _dnsTable = "";
     private VxlanSpec? _vxlan;
 
     private NetworkReconciler(
-        NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
+        NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
     {
-        (_programs, _settings, _logger) = (programs, settings, logger);
-        _firewall = new HostFirewall(programs, settings);
-        _portGuard = new PortGuard(settings.HostNetns);
-        _router = new Router(programs, settings, netns);
-        _tunnel = new Tunnel(programs, settings);
-        _uplink = new Uplink(programs, settings, netns.Path);
+        (_tools, _settings, _logger) = (tools, settings, logger);
+        _firewall = new HostFirewall(tools, settings);
+        _portReserver = new PortReserver(settings.HostNetns);
+        _router = new Router(tools, settings, netns);
+        _tunnel = new Tunnel(tools, settings);
+        _uplink = new Uplink(tools, settings, netns.Path);
         _helper = new HelperLauncher(
-            new HelperOptions(settings.Directory, settings.NamesFile, netns.Path, settings.Plugin, settings.Resolvers)
+            new HelperOptions(settings.Directory, settings.DnsTableFile, netns.Path, settings.Plugin, settings.Resolvers)
             {
                 ProxyDirectory = settings.ProxyDirectory,
             },
             settings.Binary, TimeProvider.System);
-        _flows = new ClientFlows(programs, netns.Path, settings.ResetDelay, TimeProvider.System);
-        _udpFlows = new HostUdpFlows(programs, settings);
-        _extraRoutes = new ExtraRoutes(programs, netns.Path);
+        _flows = new ClientFlows(tools, netns.Path, settings.ResetDelay, TimeProvider.System);
+        _udpFlows = new HostUdpFlows(tools, settings);
+        _extraRoutes = new ExtraRoutes(tools, netns.Path);
         _routingChanges = NetlinkMonitor.ForRouting(settings.HostNetns);
         _ruleChanges = NetlinkMonitor.ForNftables(settings.HostNetns);
-        Connector = new Connector(programs, netns.Path, Environment.ProcessId);
-        Policies = new PolicyEnforcer(programs, netns.Path, logger);
-        Proxy = new ProxyReconciler(programs, settings, netns.Path, TimeProvider.System, logger);
+        Connector = new Connector(tools, netns.Path, Environment.ProcessId);
+        Policies = new PolicyEnforcer(tools, netns.Path, logger);
+        Proxy = new ProxyReconciler(tools, settings, netns.Path, TimeProvider.System, logger);
     }
 
     internal Connector Connector { get; }
@@ -134,7 +134,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal int Mtu => _vxlan?.Mtu ?? VxlanSpec.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
 
     /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
-    internal ImmutableArray<string> TakenPorts { get; private set; } = [];
+    internal ImmutableArray<string> PortConflicts { get; private set; } = [];
 
     /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
     internal bool IsMaintained => _observedGeneration == _generation;
@@ -143,10 +143,10 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
 
     internal static async Task<NetworkReconciler> CreateAsync(
-        NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
+        NetworkTools tools, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
     {
-        var netns = await RouterNamespace.FindAsync(programs, settings.HostNetns, ct);
-        var reconciler = new NetworkReconciler(programs, settings, netns, logger);
+        var netns = await RouterNamespace.FindAsync(tools, settings.HostNetns, ct);
+        var reconciler = new NetworkReconciler(tools, settings, netns, logger);
         await reconciler.Proxy.AdoptAsync(ct);
         return reconciler;
     }
@@ -154,28 +154,28 @@ internal sealed partial class NetworkReconciler : IDisposable
     /// <param name="fullCheck">also detect and repair external changes</param>
     /// <param name="onRouted">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
-    internal async Task ApplyAsync(NetworkIntent intent, bool fullCheck, Action onRouted, CancellationToken ct)
+    internal async Task ApplyAsync(DesiredNetworkState desired, bool fullCheck, Action onRouted, CancellationToken ct)
     {
         try
         {
             var repair = fullCheck && IsRepairDue(); // a repair starts many processes, so it runs only when due
-            if (_routerState is null || repair || !SamePeers(_applied?.View, intent.View))
-                await EnsureRouterAsync(intent.View, ct);
+            if (_routerState is null || repair || !SamePeers(_applied?.View, desired.View))
+                await EnsureRouterAsync(desired.View, ct);
             // Network policies come first, so that each allowed caller is in the allow-lists before it has a route.
-            await Policies.FilterAsync(intent, isUnknown: _routerState is null, ct);
-            _hostPorts = _hostPorts.Next(intent.Published);
-            await RouteAsync(intent, fullCheck, onRouted, ct);
-            await PublishAsync(intent, fullCheck, repair, ct);
+            await Policies.FilterAsync(desired, isUnknown: _routerState is null, ct);
+            _hostPorts = _hostPorts.Next(desired.Published);
+            await RouteAsync(desired, fullCheck, onRouted, ct);
+            await PublishAsync(desired, fullCheck, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
             await _uplink.ReleaseAsync(ct); // remove old addresses only after the host's rules use the new ones
             if (repair)
                 _repairs.Complete(DrainNotifications());
-            await Policies.ShapeAsync(intent.View, Mtu, ct);
+            await Policies.ShapeAsync(desired.View, Mtu, ct);
             if (fullCheck)
                 await DeleteObsoleteChainsAsync(ct);
             var needsMaintenance =
-                HasNewSubnets(intent.View) || PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
-            _applied = intent;
+                HasNewSubnets(desired.View) || PolicyEnforcer.HavePoliciesChanged(_applied?.View, desired.View);
+            _applied = desired;
             if (needsMaintenance)
                 _generation++;
         }
@@ -192,7 +192,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal async Task<NetworkView?> MaintainAsync(bool fullCheck, CancellationToken ct)
     {
         var generation = _generation;
-        if (_applied is not { View: var view } intent)
+        if (_applied is not { View: var view } desired)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
         if (!fullCheck && IsMaintained)
@@ -202,11 +202,11 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
         await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(TunneledPort(view), ct));
         var resolvers = DnsServers.NftSetScript(_settings.Resolvers);
-        var inputs = (intent, string.Join(' ', _router.ReadDeviceNames()), resolvers);
+        var inputs = (desired, string.Join(' ', _router.ReadDeviceNames()), resolvers);
         if (!IsMaintained || inputs != _lastSetRepairInputs)
         {
             await Connector.RepairAsync(ct);
-            await _programs.RunAsync(_router.Netns, Nft, resolvers, ct);
+            await _tools.RunAsync(_router.Netns, Nft, resolvers, ct);
             _lastSetRepairInputs = inputs;
         }
         _observedGeneration = generation;
@@ -222,24 +222,24 @@ internal sealed partial class NetworkReconciler : IDisposable
         if (!await _router.IsFreeAsync(ct))
             return;
         (_routerState, _applied, _hostListing, _vxlan) = (null, null, "", null);
-        _portGuard.Reserve([], refresh: false);
+        _portReserver.Reserve([], refresh: false);
         if (Directory.Exists(_settings.Directory))
             await _helper.StopAsync();
         await Proxy.RemoveAsync(ct);
         await _router.RemoveAsync(ct);
         await _tunnel.RemoveAsync(await DevicesAsync(ct), ct);
         await _firewall.CloseAsync(ct);
-        await new HostForwarding(_programs, _settings).RestoreAsync(ct);
-        await _programs.RunAsync(
+        await new HostForwarding(_tools, _settings).RestoreAsync(ct);
+        await _tools.RunAsync(
             _settings.HostNetns, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
-        File.Delete(_settings.NamesFile);
+        File.Delete(_settings.DnsTableFile);
         if (Directory.Exists(_settings.Directory))
             Directory.Delete(_settings.Directory, recursive: true);
     }
 
     public void Dispose()
     {
-        _portGuard.Dispose();
+        _portReserver.Dispose();
         Connector.Dispose();
         Proxy.Dispose();
         _routingChanges.Dispose();
@@ -267,7 +267,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             throw new NetworkException("the managers have not sent this node's address yet");
         var devices = await DevicesAsync(ct);
         var (mtu, taskMtu) = MtusOf(
-            await UnderlayMtu.ReadAsync(_programs, _settings.HostNetns, view, address, devices, ct), view, address);
+            await UnderlayMtu.ReadAsync(_tools, _settings.HostNetns, view, address, devices, ct), view, address);
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null; // null behind NAT
         var link = new VxlanSpec(view.Self, DataTransport.PortOf(view), local, taskMtu);
 
@@ -315,47 +315,47 @@ internal sealed partial class NetworkReconciler : IDisposable
     }
 
     private async Task<ImmutableArray<HostDevice>> DevicesAsync(CancellationToken ct) =>
-        HostDevice.Read(await _programs.RunAsync(_settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
+        HostDevice.Read(await _tools.RunAsync(_settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
 
     /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
-    private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action onRouted, CancellationToken ct)
+    private async Task RouteAsync(DesiredNetworkState desired, bool fullCheck, Action onRouted, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
-        var wanted = RouterState.Of(intent.View, intent.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
+        var desiredRouter = RouterState.Of(desired.View, desired.Networks, _hostPorts.Ports, _settings.HasIpv6, mesh);
         var before = _routerState is null
             ? await _router.ListLeftoversAsync(ct)
             : new RouterLeftovers([], _routerState.Routes);
         // Routes to removed tasks stay while their nodes may still redirect open connections to other tasks.
-        var redirected = wanted.KeepRoutesToRemovedTasks(before.Routes);
+        var redirected = desiredRouter.KeepRoutesToRemovedTasks(before.Routes);
         var change = _routerState is null
-            ? RouterChange.FromScratch(before.Chains, before.Routes, wanted)
-            : RouterChange.Between(_routerState, wanted);
+            ? RouterChange.FromScratch(before.Chains, before.Routes, desiredRouter)
+            : RouterChange.Between(_routerState, desiredRouter);
         await RunInRouterAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunInRouterAsync(["ip", "-batch", "-"], change.Routes, ct);
         await RunInRouterAsync(Nft, change.Rules, ct);
         Mesh = mesh;
         onRouted();
-        WriteDnsTable(intent);
+        WriteDnsTable(desired);
         if (change.Cleanup.Length > 0)
             await TryRemoveAsync(["ip", "-force", "-batch", "-"], change.Cleanup, ct);
-        _routerState = wanted;
-        _obsoleteChains.ExceptWith(wanted.Chains.Keys);
+        _routerState = desiredRouter;
+        _obsoleteChains.ExceptWith(desiredRouter.Chains.Keys);
         _obsoleteChains.UnionWith(change.RemovedChains);
-        await UpdateConntrackAsync(intent, wanted, redirected, fullCheck, ct);
+        await UpdateConntrackAsync(desired, desiredRouter, redirected, fullCheck, ct);
     }
 
     /// <summary>New rules affect only new connections, so existing conntrack entries must be updated too.</summary>
     private async Task UpdateConntrackAsync(
-        NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected, bool fullCheck, CancellationToken ct)
+        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> redirected, bool fullCheck, CancellationToken ct)
     {
-        await ResetStaleUdpFlowsAsync(intent.View, ct);
-        var primaries = PrimaryRoutes.Moved(_conntrackView, intent.View);
+        await ResetStaleUdpFlowsAsync(desired.View, ct);
+        var primaries = PrimaryRoutes.Moved(_conntrackView, desired.View);
         var mayHaveUnusedRoutes = fullCheck && redirected.Count > 0;
-        if (HaveTasksStoppedServing(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
+        if (HaveTasksStoppedServing(desired.View) || primaries.Count > 0 || _flows.HasPendingResets
             || mayHaveUnusedRoutes)
-            await DrainConnectionsAsync(intent, state, redirected, primaries, ct);
+            await DrainConnectionsAsync(desired, state, redirected, primaries, ct);
         else
-            _conntrackView = intent.View;
+            _conntrackView = desired.View;
     }
 
     private async Task DeleteObsoleteChainsAsync(CancellationToken ct)
@@ -401,21 +401,21 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     private bool HaveTasksStoppedServing(NetworkView view) =>
         _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
-            view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
+            view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.IsReady || !task.IsReady));
 
     /// <summary>Redirects clients of stopping tasks to other tasks, except for established connections.</summary>
     /// <param name="redirected">addresses of removed tasks; each keeps its route while a connection uses it</param>
     /// <param name="primaries">the new primary replica of each virtual IP whose primary has changed</param>
     private async Task DrainConnectionsAsync(
-        NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected,
+        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> redirected,
         IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
-        var view = intent.View;
+        var view = desired.View;
         var draining = AddressesOf(
-            view.Tasks.Values.Where(task => !task.Serves && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
+            view.Tasks.Values.Where(task => !task.IsReady && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
-        known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
-        var isToRemovedTask = RemovedTaskFilter(intent, known, redirected);
+        known.UnionWith(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses)));
+        var isToRemovedTask = RemovedTaskFilter(desired, known, redirected);
         var unused = redirected.ToHashSet(); // the routes to delete, unless a connection turns out to use them
         redirected.ExceptWith(known); // a new task may have the address by now
         try
@@ -437,12 +437,12 @@ internal sealed partial class NetworkReconciler : IDisposable
 
     /// <summary>Matches connections to an address that belonged to a task, and that no known task has now.</summary>
     private Func<Flow, bool> RemovedTaskFilter(
-        NetworkIntent intent, HashSet<IPAddress> known, HashSet<IPAddress> redirected)
+        DesiredNetworkState desired, HashSet<IPAddress> known, HashSet<IPAddress> redirected)
     {
-        var former = AddressesOf((_conntrackView ?? intent.View).Tasks.Values.SelectMany(task => task.Addresses));
+        var former = AddressesOf((_conntrackView ?? desired.View).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected.Concat(_flows.ScheduledServers));
         // A previous daemon may have known other tasks in these subnets.
-        var subnets = intent.Networks
+        var subnets = desired.Networks
             .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
             .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
         return flow => !known.Contains(flow.Server) && (former.Contains(flow.Server)
@@ -457,13 +457,13 @@ internal sealed partial class NetworkReconciler : IDisposable
         [.. addresses.SelectMany(RouterState.IpsOf)];
 
     /// <summary>Forwards published ports from the host to the router, unless a host program has taken them.</summary>
-    private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
+    private async Task PublishAsync(DesiredNetworkState desired, bool fullCheck, bool repair, CancellationToken ct)
     {
-        var published = PublishedPorts(intent.View);
-        var taken = _portGuard.Reserve(published, fullCheck);
-        var resolverPorts = published.SelectMany(PortGuard.ResolverPortsOf).ToHashSet(); // left to the host's DNS
+        var published = PublishedPorts(desired.View);
+        var taken = _portReserver.Reserve(published, fullCheck);
+        var resolverPorts = published.SelectMany(PortReserver.ResolverPortsOf).ToHashSet(); // left to the host's DNS
         LocalPortKey[] exemptions = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
-        TakenPorts =
+        PortConflicts =
         [
             .. taken.Where(port => !resolverPorts.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
                 .Concat(_hostPorts.Unmapped.Select(port => $"{port} {LimitReached}"))
@@ -472,11 +472,11 @@ internal sealed partial class NetworkReconciler : IDisposable
         var onAllAddresses = published.Where(port => port.Address is null && !taken.ContainsKey(port));
         var onOneAddress = _hostPorts.Ports.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key));
         var hasNamespaces =
-            intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0);
+            desired.View.Tasks.Values.Any(task => task.Node == desired.View.Self && task.Namespace.Length > 0);
         var rules = HostRules.Render(
             onAllAddresses, onOneAddress, exemptions, _uplink.Range4, _uplink.Range6, hasNamespaces);
         rules += HostRules.RenderTrustedProxyRules(
-            intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
+            desired.View.Proxy, ProxyRules.GatewayPorts(desired.View), _uplink.Range4, _uplink.Range6);
         var areCurrent =
             rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing);
         if (!areCurrent)
@@ -487,7 +487,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task WriteHostRulesAsync(
         string rules, IEnumerable<LocalPortKey> ports, LocalPortKey[] exemptions, bool fullCheck, CancellationToken ct)
     {
-        await _programs.RunAsync(_settings.HostNetns, Nft, rules, ct);
+        await _tools.RunAsync(_settings.HostNetns, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)
             LogRulesRestored(_logger);
         try
@@ -517,7 +517,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         try
         {
-            return await _programs.RunAsync(
+            return await _tools.RunAsync(
                 _settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
         }
         catch (NetworkException)
@@ -530,11 +530,11 @@ internal sealed partial class NetworkReconciler : IDisposable
         before is not null && before.Self == after.Self && before.DataPort == after.DataPort
         && before.Nodes.Values.SequenceEqual(after.Nodes.Values);
 
-    private void WriteDnsTable(NetworkIntent intent)
+    private void WriteDnsTable(DesiredNetworkState desired)
     {
-        var table = DnsTables.Of(intent.View, intent.Networks, intent.Joining.Values);
+        var table = DnsTables.Of(desired.View, desired.Networks, desired.PreparedTasks.Values);
         var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
-        var path = _settings.NamesFile;
+        var path = _settings.DnsTableFile;
         if (text == _dnsTable && File.Exists(path))
             return;
         Directory.CreateDirectory(_settings.MemoryDirectory);
@@ -547,7 +547,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task RunInRouterAsync(ImmutableArray<string> command, string input, CancellationToken ct)
     {
         if (input.Length > 0)
-            await _programs.RunAsync(_router.Netns, command, input, ct);
+            await _tools.RunAsync(_router.Netns, command, input, ct);
     }
 
     /// <summary>For removals of things that may already be gone, or still be in use.</summary>
@@ -555,7 +555,7 @@ internal sealed partial class NetworkReconciler : IDisposable
     {
         try
         {
-            await _programs.RunAsync(_router.Netns, command, input, ct);
+            await _tools.RunAsync(_router.Netns, command, input, ct);
             return true;
         }
         catch (NetworkException e)

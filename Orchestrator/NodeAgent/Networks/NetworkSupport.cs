@@ -14,17 +14,17 @@ internal static class NetworkSupport
             nft -f - || { echo 'the nf_tables modules of Linux 5.10 or later' >&2; exit 1; }
             echo "$0" | tc -batch - || { echo 'the modules sch_ingress, cls_bpf and act_mirred' >&2; exit 1; }
             """,
-        FrameAddresses.Redirect,
+        MacRewriter.Redirect,
     ];
 
     /// <returns>the problem and its remedy; empty if networks are supported</returns>
-    internal static async Task<string> CheckAsync(NetworkPrograms programs, CancellationToken ct)
+    internal static async Task<string> CheckAsync(NetworkTools tools, CancellationToken ct)
     {
         if (CheckPrerequisites(Environment.IsPrivilegedProcess, ProgramFiles.Has) is { Length: > 0 } problem)
             return problem;
         try
         {
-            await programs.RunAsync("", FeatureTest, FrameAddresses.Rules + RouterRules.Text(), ct);
+            await tools.RunAsync("", FeatureTest, MacRewriter.Rules + RouterRules.Text(), ct);
             return "";
         }
         catch (NetworkException e)

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>The node's routing state, built from the leader's <see cref="NetworkSet"/>s (full or delta).</summary>
+/// <summary>The node's routing state, built from the leader's <see cref="NetworkUpdate"/>s (full or delta).</summary>
 internal sealed record NetworkView
 {
     internal static readonly NetworkView Empty = new();
@@ -38,34 +38,34 @@ internal sealed record NetworkView
     internal ImmutableArray<RoutedTask> RemovedTasks { get; init; } = [];
 
     /// <returns>null if the set is a delta against another version</returns>
-    internal NetworkView? With(NetworkSet set)
+    internal NetworkView? With(NetworkUpdate update)
     {
-        if (!set.Complete && set.AppliesTo != Version)
+        if (!update.Complete && update.AppliesTo != Version)
             return null;
-        var before = set.Complete ? Empty : this;
-        var tasks = before.Tasks.RemoveRange(set.RemovedTasks.Select(id => id.Value))
-            .SetItems(set.Tasks.Select(task => KeyValuePair.Create(task.Id.Value, task)));
-        var removed = (set.Complete ? Tasks.Keys : set.RemovedTasks.Select(id => id.Value))
+        var before = update.Complete ? Empty : this;
+        var tasks = before.Tasks.RemoveRange(update.RemovedTasks.Select(id => id.Value))
+            .SetItems(update.Tasks.Select(task => KeyValuePair.Create(task.Id.Value, task)));
+        var removed = (update.Complete ? Tasks.Keys : update.RemovedTasks.Select(id => id.Value))
             .Where(id => !tasks.ContainsKey(id)).Select(id => Tasks.GetValueOrDefault(id)).OfType<RoutedTask>();
         return new NetworkView
         {
-            Version = set.ResultsIn,
-            Self = set.Self,
-            DataPort = set.DataPort,
-            Nodes = before.Nodes.RemoveRange(set.RemovedNodes)
-                .SetItems(set.Nodes.Select(node => KeyValuePair.Create(node.Number, node))),
-            Networks = before.Networks.RemoveRange(set.RemovedNetworks.Select(id => id.Value))
-                .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
-            Services = before.Services.RemoveRange(set.RemovedServices.Select(id => id.Value))
-                .SetItems(set.Services.Select(service => KeyValuePair.Create(service.Id.Value, service))),
+            Version = update.ResultsIn,
+            Self = update.Self,
+            DataPort = update.DataPort,
+            Nodes = before.Nodes.RemoveRange(update.RemovedNodes)
+                .SetItems(update.Nodes.Select(node => KeyValuePair.Create(node.Number, node))),
+            Networks = before.Networks.RemoveRange(update.RemovedNetworks.Select(id => id.Value))
+                .SetItems(update.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
+            Services = before.Services.RemoveRange(update.RemovedServices.Select(id => id.Value))
+                .SetItems(update.Services.Select(service => KeyValuePair.Create(service.Id.Value, service))),
             Tasks = tasks,
-            Names = before.Names.RemoveRange(set.RemovedNames)
-                .SetItems(set.Names.Select(name => KeyValuePair.Create(name.Id, name))),
-            Proxy = set.Proxy ?? before.Proxy,
-            Certificates = before.Certificates.RemoveRange(set.RemovedCertificates)
-                .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
+            Names = before.Names.RemoveRange(update.RemovedNames)
+                .SetItems(update.Names.Select(name => KeyValuePair.Create(name.Id, name))),
+            Proxy = update.Proxy ?? before.Proxy,
+            Certificates = before.Certificates.RemoveRange(update.RemovedCertificates)
+                .SetItems(update.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
             RemovedTasks =
-                [.. RemovedTasks.Concat(removed.Where(task => task.Node == set.Self)).TakeLast(MaxRemovedTasks)],
+                [.. RemovedTasks.Concat(removed.Where(task => task.Node == update.Self)).TakeLast(MaxRemovedTasks)],
         };
     }
 
@@ -73,12 +73,12 @@ internal sealed record NetworkView
     /// <returns>null if nothing changes</returns>
     internal NetworkView? WithReplacementsReady()
     {
-        var replacements = Tasks.Values.Where(task => task is { IsTakingOver: true, Serves: false })
-            .Select(task => KeyValuePair.Create(task.Id.Value, task with { Serves = true })).ToArray();
+        var replacements = Tasks.Values.Where(task => task is { IsTakingOver: true, IsReady: false })
+            .Select(task => KeyValuePair.Create(task.Id.Value, task with { IsReady = true })).ToArray();
         return replacements.Length == 0 ? null : this with { Tasks = Tasks.SetItems(replacements) };
     }
 
-    internal NetworkSet ToCompleteSet() => new()
+    internal NetworkUpdate ToFullUpdate() => new()
     {
         Complete = true,
         ResultsIn = Version,

@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
 /// This host's data plane, like kube-proxy plus a CNI plugin. It programs the kernel from the agent's tasks and from
-/// the view, its cache of the cluster's network state. Managers send numbered updates (<see cref="NetworkSet"/>), each
+/// the view, its cache of the cluster's network state. Managers send numbered updates (<see cref="NetworkUpdate"/>), each
 /// a full sync or a delta. The configuration keeps working while the daemon is down.
 /// </summary>
 /// <remarks>
@@ -40,12 +40,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly NodeNetworkSettings _settings;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly NetworkPrograms _programs;
+    private readonly NetworkTools _tools;
     private readonly Signal _wakeApply;
     private readonly Signal _wakeMaintenance;
     private readonly Signal _skipDebounce;
     private readonly Signal _wakeProxy;
-    private readonly DemandWatch _activationRequests;
+    private readonly ActivationWatch _activationRequests;
     private readonly ViewFile _viewFile;
     private readonly ClientNamespaces _dnsClients;
     private readonly SemaphoreSlim _applyLock = new(1);
@@ -53,7 +53,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Lock _gate = new();
     private readonly List<WaitingTask> _waiting = [];
 
-    private NetworkIntent _desired = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
+    private DesiredNetworkState _desired = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     private NodeNetworking _description;
     private NetworkReconciler? _reconciler;
     private RoutedState? _routed;
@@ -70,12 +70,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
     {
         (_settings, _time, _logger) = (settings, time, loggers.For("Networking.NodeNetwork"));
-        _programs = new NetworkPrograms(time);
+        _tools = new NetworkTools(time);
         (_wakeApply, _wakeMaintenance) = (new Signal(time), new Signal(time));
         (_skipDebounce, _wakeProxy) = (new Signal(time), new Signal(time));
-        _activationRequests = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
+        _activationRequests = new ActivationWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
         _viewFile = new ViewFile(settings);
-        _dnsClients = new ClientNamespaces(settings.NamesFile);
+        _dnsClients = new ClientNamespaces(settings.DnsTableFile);
         _description = new NodeNetworking
         {
             DataAddress = settings.DataAddress,
@@ -91,22 +91,22 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public Action Changed { get; set; } = static () => { };
 
-    private NetworkIntent Desired => Volatile.Read(ref _desired);
+    private DesiredNetworkState Desired => Volatile.Read(ref _desired);
 
-    public void Receive(NetworkSet set)
+    public void Receive(NetworkUpdate update)
     {
         lock (_gate)
         {
             _sessionLostAt = null;
-            if (set.Complete)
+            if (update.Complete)
             {
                 _fullSyncs++;
                 Volatile.Write(ref _applied, 0);
             }
-            if (_desired.View.With(set) is { } view)
+            if (_desired.View.With(update) is { } view)
                 _desired = _desired with { View = view };
             else
-                LogSetMissing(_logger, set.AppliesTo, _desired.View.Version);
+                LogSetMissing(_logger, update.AppliesTo, _desired.View.Version);
         }
         if (_activationRequests.IsUrgent)
             _skipDebounce.Set();
@@ -131,12 +131,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public Task LeaveLoadBalancersAsync(CancellationToken ct) =>
         _reconciler?.Proxy.LeaveLoadBalancersAsync(ct) ?? Task.CompletedTask;
 
-    public FirewallNeeds ReadFirewallNeeds()
+    public RequiredPorts ReadRequiredPorts()
     {
         var view = Desired.View;
         var peers = view.Nodes.Values.Where(node => node.Number != view.Self && IPAddress.IsValid(node.Address));
         var encrypts = view.Nodes.GetValueOrDefault(view.Self)?.PublicKey.Length > 0;
-        return new FirewallNeeds(AddressesOf(_ => true), view.DataPort)
+        return new RequiredPorts(AddressesOf(_ => true), view.DataPort)
         {
             UnencryptedPeers = AddressesOf(node => encrypts && node.PublicKey.Length == 0),
         };
@@ -172,7 +172,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// session opened earlier would report no key, and traffic would be unencrypted until the next report.</summary>
     public async Task WaitForKeyAsync(CancellationToken ct)
     {
-        if (new Tunnel(_programs, _settings).HasKey)
+        if (new Tunnel(_tools, _settings).HasKey)
             await _keyChecked.Task.WaitAsync(KeyTimeout, _time, ct)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         ct.ThrowIfCancellationRequested();
@@ -187,7 +187,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         var waiting = new WaitingTask(task.Task);
         lock (_gate)
         {
-            _desired = _desired with { Joining = _desired.Joining.SetItem(task.Task, task) };
+            _desired = _desired with { PreparedTasks = _desired.PreparedTasks.SetItem(task.Task, task) };
             _waiting.Add(waiting);
         }
         _skipDebounce.Set();
@@ -222,7 +222,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         lock (_gate)
-            _desired = _desired with { Joining = _desired.Joining.Remove(task) };
+            _desired = _desired with { PreparedTasks = _desired.PreparedTasks.Remove(task) };
         _wakeApply.Set();
         WrapDiskErrors(() =>
         {
@@ -246,7 +246,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         using var maintenancePermit = await _maintenanceLock.AcquireAsync(ct);
         if (!Environment.IsPrivilegedProcess || !ProgramFiles.Missing(ProgramFiles.Has).IsEmpty)
             return;
-        _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
+        _reconciler ??= await NetworkReconciler.CreateAsync(_tools, _settings, _logger, ct);
         await _reconciler.RemoveAsync(ct);
         WrapDiskErrors(_dnsClients.Clear);
     }
@@ -254,23 +254,23 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Diagnoses the tasks' connectivity. Read-only.</summary>
     /// <returns>null where no networks are used</returns>
     /// <exception cref="NetworkException">the checks cannot run on this host</exception>
-    public async Task<NetworkFacts?> DiagnoseAsync(CancellationToken ct)
+    public async Task<NetworkDiagnostics?> DiagnoseAsync(CancellationToken ct)
     {
         if (Desired is not { NeedsRouter: true, View: var view })
             return null;
         if (Description.Error.Length > 0 || _reconciler is not { } reconciler)
-            return new NetworkFacts { Error = Description.Error };
+            return new NetworkDiagnostics { Error = Description.Error };
         bool hasRules;
         using (await _applyLock.AcquireAsync(ct))
             hasRules = await reconciler.HasRulesAsync(ct);
-        return new NetworkFacts
+        return new NetworkDiagnostics
         {
             LacksRules = !hasRules,
             BandwidthError = reconciler.Policies.BandwidthError,
             DataPort = view.DataPort,
             DeviceMtu = reconciler.DeviceMtu,
             TaskMtu = reconciler.Mtu,
-            PeerPaths = await new ConnectivityCheck(_programs, _settings, reconciler.Netns, _time)
+            PeerPaths = await new ConnectivityCheck(_tools, _settings, reconciler.Netns, _time)
                 .RunAsync(view, reconciler.Mtu, ct),
         };
     }
@@ -285,9 +285,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Uses the router of an earlier daemon: a task may resume before any manager is reached.</summary>
     private async Task<Connector> FindConnectorAsync(CancellationToken ct)
     {
-        var router = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
+        var router = await RouterNamespace.FindAsync(_tools, _settings.HostNetns, ct);
         return File.Exists(router.Path)
-            ? new Connector(_programs, router.Path, Environment.ProcessId)
+            ? new Connector(_tools, router.Path, Environment.ProcessId)
             : throw new NetworkException("the networks of this host are not ready yet");
     }
 
@@ -445,9 +445,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <returns>why this host cannot run networks; empty on success</returns>
     private async Task<string> TryInitializeAsync(CancellationToken ct)
     {
-        if (await NetworkSupport.CheckAsync(_programs, ct) is { Length: > 0 } hostError)
+        if (await NetworkSupport.CheckAsync(_tools, ct) is { Length: > 0 } hostError)
             return hostError;
-        if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
+        if (await new Tunnel(_tools, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             UpdateDescription(before => before with { PublicKey = key });
         await UseSavedViewAsync(repairs: false, ct);
         return "";
@@ -458,7 +458,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         if (Desired.View.Self != 0 || _viewFile.Load() is not { } view) // Self, the node's number, is 0 without a view
             return;
-        var netns = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
+        var netns = await RouterNamespace.FindAsync(_tools, _settings.HostNetns, ct);
         if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
             return; // an existing router is more current than the file
         lock (_gate)
@@ -467,14 +467,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     private async Task<bool> IsIntactAsync(RouterNamespace netns, CancellationToken ct) =>
-        new Router(_programs, _settings, netns).IsIntact()
-        && (await _programs.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], "", ct))
+        new Router(_tools, _settings, netns).IsIntact()
+        && (await _tools.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
     private async Task ApplyDesiredAsync(string hostError, bool fullCheck, CancellationToken ct)
     {
         using var permit = await _applyLock.AcquireAsync(ct);
-        NetworkIntent desired;
+        DesiredNetworkState desired;
         ImmutableArray<WaitingTask> waiting;
         int fullSyncs;
         lock (_gate)
@@ -497,9 +497,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             PassToProxy(new RoutedState(desired, (desired.View.Version, fullSyncs)));
     }
 
-    private async Task ProgramKernelAsync(NetworkIntent desired, bool fullCheck, CancellationToken ct)
+    private async Task ProgramKernelAsync(DesiredNetworkState desired, bool fullCheck, CancellationToken ct)
     {
-        _reconciler ??= await NetworkReconciler.CreateAsync(_programs, _settings, _logger, ct);
+        _reconciler ??= await NetworkReconciler.CreateAsync(_tools, _settings, _logger, ct);
         // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
         await _reconciler.ApplyAsync(
             desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Acknowledgeable)),
@@ -509,7 +509,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     private bool HasFilesOfEarlierDaemon() =>
-        File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
+        File.Exists(_settings.DnsTableFile) || Directory.Exists(_settings.ProxyDirectory);
 
     private void PassToProxy(RoutedState routed)
     {
@@ -529,7 +529,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void CompleteWaiting(string hostError, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
+    private void CompleteWaiting(string hostError, DesiredNetworkState desired, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var task in waiting)
             if (hostError.Length > 0)
@@ -553,10 +553,10 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <returns>whether the description has changed, which raises <see cref="Changed"/></returns>
     private bool ReportError(string error)
     {
-        var taken = _reconciler?.TakenPorts ?? [];
-        return UpdateDescription(before => before.Error == error && before.TakenPorts.SequenceEqual(taken)
+        var conflicts = _reconciler?.PortConflicts ?? [];
+        return UpdateDescription(before => before.Error == error && before.PortConflicts.SequenceEqual(conflicts)
             ? before
-            : before with { Error = error, TakenPorts = taken });
+            : before with { Error = error, PortConflicts = conflicts });
     }
 
     private bool UpdateDescription(Func<NodeNetworking, NodeNetworking> change)
@@ -606,7 +606,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     /// <summary>A desired state whose routes have been applied.</summary>
     /// <param name="Acknowledgeable">the last fully applied update, with <see cref="_fullSyncs"/> at that time</param>
-    private sealed record RoutedState(NetworkIntent Desired, (ulong Number, int Count)? Acknowledgeable);
+    private sealed record RoutedState(DesiredNetworkState Desired, (ulong Number, int Count)? Acknowledgeable);
 
     /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>
     private sealed record WaitingTask(TaskId Task)

@@ -44,7 +44,7 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     public TimeSpan ResetDelay { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>A <see cref="DnsTable"/>. The hash separates several daemons on one machine.</summary>
-    internal string NamesFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
+    internal string DnsTableFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
 
     /// <summary>See <see cref="Core.Model.ProxyFiles"/>.</summary>
     internal string ProxyDirectory => Path.Combine(MemoryDirectory, $"proxy-{StableHash.Of(DataDirectory):x16}");

@@ -16,7 +16,7 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
         try
         {
             return File.Exists(_path)
-                ? NetworkView.Empty.With(RecordSerializer.Deserialize<NetworkSet>(settings.ReadSecret(_path)))
+                ? NetworkView.Empty.With(RecordSerializer.Deserialize<NetworkUpdate>(settings.ReadSecret(_path)))
                 : null;
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
@@ -36,7 +36,7 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
         if (ReferenceEquals(view, _saved))
             return;
         Directory.CreateDirectory(settings.Directory);
-        settings.WriteSecret(_path, RecordSerializer.Serialize(view.ToCompleteSet()));
+        settings.WriteSecret(_path, RecordSerializer.Serialize(view.ToFullUpdate()));
         _saved = view;
     }
 

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// time. It only reads the agent's records, so the agent never waits for it.
 /// </summary>
 internal sealed class LogSink(
-    SinkCaller sink, SinkProgress progress, IContainerRuntime runtime, Func<ImmutableArray<TaskRecord>> tasks,
+    SinkCaller sink, SinkProgress checkpoints, IContainerRuntime runtime, Func<ImmutableArray<TaskRecord>> tasks,
     TimeProvider clock)
 {
     public const string Route = "/v1/sink/logs";
@@ -52,7 +52,7 @@ internal sealed class LogSink(
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        foreach (var saved in progress.Load())
+        foreach (var saved in checkpoints.Load())
             Add(saved);
         var sending = SendAsync(stop.Token);
         try
@@ -61,7 +61,7 @@ internal sealed class LogSink(
             {
                 await ScanAsync(stop.Token);
                 if (scan == 0)
-                    progress.Save();
+                    checkpoints.Save();
                 await Task.Delay(ScanInterval, clock, ct);
             }
             await sending;
@@ -71,20 +71,20 @@ internal sealed class LogSink(
             await stop.CancelAsync();
             await Task.WhenAll([sending, .. _runs.Values.Select(run => run.Work)])
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            progress.Save();
+            checkpoints.Save();
         }
     }
 
     private async Task ScanAsync(CancellationToken ct)
     {
         var states = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (container, state) in tasks().SelectMany(SinkContainer.Of))
+        foreach (var (container, state) in tasks().SelectMany(SinkCursor.Of))
         {
             states[container.Id] = state;
             if (_runs.ContainsKey(container.Id))
                 continue;
             Add(container);
-            progress.Put(container);
+            checkpoints.Put(container);
         }
         var starts = 0;
         foreach (var (id, run) in _runs.Where(pair => pair.Value.Work.IsCompleted).ToArray())
@@ -103,8 +103,8 @@ internal sealed class LogSink(
         }
     }
 
-    private void Add(SinkContainer container) => _runs[container.Id] =
-        new ReaderRun(new SinkReader(container, runtime, progress, _queue.Writer, clock), null, Task.CompletedTask);
+    private void Add(SinkCursor container) => _runs[container.Id] =
+        new ReaderRun(new SinkReader(container, runtime, checkpoints, _queue.Writer, clock), null, Task.CompletedTask);
 
     private async Task SendAsync(CancellationToken ct)
     {
@@ -119,9 +119,9 @@ internal sealed class LogSink(
             }
             foreach (var entry in batch.Entries)
                 if (entry.IsContainerRemoved)
-                    progress.Remove(entry.Container);
+                    checkpoints.Remove(entry.Container);
                 else
-                    progress.Put(entry.Container);
+                    checkpoints.Put(entry.Container);
         }
     }
 

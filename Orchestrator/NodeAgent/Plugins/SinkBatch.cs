@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// <summary>A log line that is queued for a log sink, a plugin that receives the logs of containers.</summary>
 /// <param name="Container">the read position to record once the sink has accepted this entry</param>
 /// <param name="Line">null to record only the position; a line on the <c>System</c> stream reports lost lines</param>
-internal sealed record SinkEntry(SinkContainer Container, LogLine? Line)
+internal sealed record SinkEntry(SinkCursor Container, LogLine? Line)
 {
     public bool IsContainerRemoved { get; init; }
 }
@@ -52,7 +52,7 @@ internal sealed class SinkBatch
         return body.WrittenMemory;
     }
 
-    private static void Write(Utf8JsonWriter json, SinkContainer container, LogLine line, string hostname)
+    private static void Write(Utf8JsonWriter json, SinkCursor container, LogLine line, string hostname)
     {
         var isGap = line.Stream == LogStream.System;
         var stream = isGap ? "gap" : line.Stream == LogStream.Stdout ? "stdout" : "stderr";

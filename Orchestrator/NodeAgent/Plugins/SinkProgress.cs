@@ -7,16 +7,16 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// <summary>The log positions that one sink has accepted, and their file. Losing the file causes duplicates.</summary>
 internal sealed partial class SinkProgress(string path, ILogger log)
 {
-    private readonly ConcurrentDictionary<string, SinkContainer> _containers = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, SinkCursor> _containers = new(StringComparer.Ordinal);
     private bool _hasChanged;
     private bool _isFailing;
 
-    public ImmutableArray<SinkContainer> Load()
+    public ImmutableArray<SinkCursor> Load()
     {
         try
         {
             if (File.Exists(path))
-                foreach (var row in RecordSerializer.Deserialize<SinkProgressFile>(File.ReadAllBytes(path)).Containers)
+                foreach (var row in RecordSerializer.Deserialize<SinkCheckpointFile>(File.ReadAllBytes(path)).Containers)
                     _containers[row.Id] = row;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
@@ -26,13 +26,13 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         return [.. _containers.Values];
     }
 
-    public void Put(SinkContainer container)
+    public void Put(SinkCursor container)
     {
         _containers[container.Id] = container;
         Volatile.Write(ref _hasChanged, true);
     }
 
-    public void Remove(SinkContainer container)
+    public void Remove(SinkCursor container)
     {
         _containers.TryRemove(container.Id, out _);
         Volatile.Write(ref _hasChanged, true);
@@ -45,7 +45,7 @@ internal sealed partial class SinkProgress(string path, ILogger log)
             return;
         try
         {
-            var content = new SinkProgressFile { Containers = [.. _containers.Values] };
+            var content = new SinkCheckpointFile { Containers = [.. _containers.Values] };
             DurableFile.Replace(path, RecordSerializer.Serialize(content));
             _isFailing = false;
         }

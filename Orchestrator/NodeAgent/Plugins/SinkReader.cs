@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Plugins;
 /// <remarks>While a reader lags, log rotation may delete lines that it has not read. A lagging reader therefore reopens
 /// the log at its saved position, and reports a gap if that position no longer exists.</remarks>
 internal sealed class SinkReader(
-    SinkContainer saved, IContainerRuntime runtime, SinkProgress progress, ChannelWriter<SinkEntry> queue,
+    SinkCursor saved, IContainerRuntime runtime, SinkProgress checkpoints, ChannelWriter<SinkEntry> queue,
     TimeProvider clock)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -22,12 +22,12 @@ internal sealed class SinkReader(
     /// <summary>A lagging reader that gets no line for this long has reached the end of its open files.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(500);
 
-    private SinkContainer _container = saved;
+    private SinkCursor _container = saved;
     private bool _wasRunningAtOpen;
 
     /// <summary>The read position at the runtime's last system message. The runtime repeats that message after a
     /// reopen, and the repetition is skipped.</summary>
-    private SinkContainer? _lastSystemCursor;
+    private SinkCursor? _lastSystemCursor;
 
     private enum ReadOutcome
     {
@@ -38,7 +38,7 @@ internal sealed class SinkReader(
         Reopen,
     }
 
-    public SinkContainer Container => _container;
+    public SinkCursor Container => _container;
 
     /// <summary>The container no longer exists, and all its entries are queued.</summary>
     public bool IsRemoved { get; private set; }
@@ -166,7 +166,7 @@ internal sealed class SinkReader(
             await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
         // Save the first position even if the plugin is down, so that a rotation is detected after a daemon restart.
         if (_container.Position is null)
-            progress.Put(_container with { Position = position with { Number = 0 } }); // just before this line
+            checkpoints.Put(_container with { Position = position with { Number = 0 } }); // just before this line
         _container = _container with { Position = position, IsComplete = false };
         var begin = clock.GetTimestamp();
         await queue.WriteAsync(new SinkEntry(_container, line), ct);

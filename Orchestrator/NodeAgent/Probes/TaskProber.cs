@@ -31,8 +31,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
 
     public async Task SyncAsync(TaskAndContainer view)
     {
-        if (view.Seen is InspectResult.NotInspected
-            or InspectResult.Seen { Container: { State: ContainerState.Running, Pid: 0 } })
+        if (view.Observed is InspectResult.NotInspected
+            or InspectResult.Present { Container: { State: ContainerState.Running, Pid: 0 } })
             return; // without a process id, a restart cannot be detected
         var running = ContainerToProbe(view);
         if (_pid == (running?.Pid ?? 0))
@@ -59,8 +59,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     }
 
     private static ContainerObservation? ContainerToProbe(TaskAndContainer view) =>
-        view.Seen is InspectResult.Seen { Container: { State: ContainerState.Running } container }
-        && !view.Task.Dropped && view.Task.Assignment.Desired < TaskState.Shutdown
+        view.Observed is InspectResult.Present { Container: { State: ContainerState.Running } container }
+        && !view.Task.IsDeleted && view.Task.Assignment.Desired < TaskState.Shutdown
             ? container
             : null;
 

@@ -57,10 +57,10 @@ internal static class VolumeIdentityFile
     /// <summary>Writes one field per line, then the identity of the volume that replaced this one, then the ID of the
     /// cluster restore that issued the identity. Version 0.4 ignores the last two parts.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
-        '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
+        '\n', identity.Name, identity.Id, identity.StoredDataId, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,
         identity.Successor is { } successor ? Format(successor.ToIdentity(identity.Name)) : "")
-        + (identity.Fork is { } restoreId ? RestorePrefix + restoreId : "");
+        + (identity.RestoreId is { } restoreId ? RestorePrefix + restoreId : "");
 
     private static string StateOf(VolumeIdentity identity) => identity switch
     {
@@ -78,11 +78,11 @@ internal static class VolumeIdentityFile
         var trailer = rest.Split('\n')[^1];
         return new VolumeIdentity
         {
-            Name = name, Id = id, Origin = origin, Generation = generation, IsStale = state != "current",
+            Name = name, Id = id, StoredDataId = origin, Generation = generation, IsStale = state != "current",
             IsPerNode = kind == "per-node", Slots = [.. slots.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             IsIncomplete = state == "incomplete", Signature = signature,
             Successor = Parse(rest) is { } successor ? VolumeSuccessor.Of(successor) : null,
-            Fork = trailer.StartsWith(RestorePrefix, StringComparison.Ordinal) ? trailer[RestorePrefix.Length..] : null,
+            RestoreId = trailer.StartsWith(RestorePrefix, StringComparison.Ordinal) ? trailer[RestorePrefix.Length..] : null,
         };
     }
 }

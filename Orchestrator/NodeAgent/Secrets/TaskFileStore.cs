@@ -32,7 +32,7 @@ internal sealed class TaskFileStore(string root)
     private const char NameSeparator = '+';
 
     private readonly Lock _lock = new();
-    private ImmutableDictionary<FileId, TaskFileContent> _received = ImmutableDictionary<FileId, TaskFileContent>.Empty;
+    private ImmutableDictionary<FileId, SecretOrConfigContent> _received = ImmutableDictionary<FileId, SecretOrConfigContent>.Empty;
 
     private TaskTokenSet _tokens = new();
 
@@ -43,7 +43,7 @@ internal sealed class TaskFileStore(string root)
 
     public ImmutableArray<FileId> ReceivedIds => [.. Volatile.Read(ref _received).Keys];
 
-    public void Apply(TaskFileSet set)
+    public void Apply(SecretOrConfigSet set)
     {
         lock (_lock)
             _received = _received.RemoveRange(set.Removed)
@@ -386,5 +386,5 @@ internal sealed class TaskFileStore(string root)
     private static RuntimeException Lost(string message) =>
         new(RuntimeFailure.Rejected, message) { Details = TaskError.Of(TaskErrorKind.HostEvent) };
 
-    private sealed record ReceivedFile(FileReference Reference, TaskFileContent Content);
+    private sealed record ReceivedFile(FileReference Reference, SecretOrConfigContent Content);
 }

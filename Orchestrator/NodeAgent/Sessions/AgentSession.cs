@@ -108,10 +108,10 @@ internal sealed class AgentSession(
                 case SessionSettings settings:
                     Apply(settings);
                     break;
-                case NetworkSet set:
+                case NetworkUpdate set:
                     Apply(set);
                     break;
-                case TaskFileSet set:
+                case SecretOrConfigSet set:
                     context.Worker.Apply(set);
                     break;
                 case TaskTokenSet set:
@@ -126,14 +126,14 @@ internal sealed class AgentSession(
                 case PluginSet set:
                     agent.PluginHost?.Assign(set.Plugins);
                     break;
-                case StatusReceipt receipt:
-                    context.Outbox.Acknowledge(receipt.Number);
-                    if (context.Lease.Acknowledge(receipt.Number))
+                case StatusAck ack:
+                    context.Outbox.Acknowledge(ack.Number);
+                    if (context.Lease.Acknowledge(ack.Number))
                         context.Fence.StartHeldTasks();
                     break;
-                case StreamInvitation invitation:
-                    context.Streams.Invite(
-                        invitation.Manager.Length > 0 ? invitation : invitation with { Manager = connection.Address });
+                case DialBackMessage dialBack:
+                    context.Streams.QueueDialBack(
+                        dialBack.Manager.Length > 0 ? dialBack : dialBack with { Manager = connection.Address });
                     break;
                 case LogRequest request:
                     logs.Open(request, connection);
@@ -164,7 +164,7 @@ internal sealed class AgentSession(
         _sendSignal.Set();
     }
 
-    private void Apply(NetworkSet set)
+    private void Apply(NetworkUpdate set)
     {
         var known = Volatile.Read(ref _networkVersion);
         if (!set.Complete && (known == 0 || set.AppliesTo != known))
@@ -215,7 +215,7 @@ internal sealed class AgentSession(
             if (applied > acknowledged)
             {
                 acknowledged = applied;
-                await SendAsync(stream, new NetworkReceipt { Number = applied }, ct);
+                await SendAsync(stream, new NetworkAck { Number = applied }, ct);
             }
             await SendPendingAsync(stream, ct);
             if (_acceptsUsage && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
@@ -256,7 +256,7 @@ internal sealed class AgentSession(
 }
 
 internal sealed record AgentSessionContext(
-    Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerRoster Managers)
+    Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerList Managers)
 {
     public SessionStatus Status { get; init; } = new();
 

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>Learns of a new leader from another manager, long before a ping to a crashed leader times out.</summary>
 /// <remarks>A slow leader keeps the session: only a higher term counts as a change.</remarks>
-internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster roster, ClusterConnector connector)
+internal sealed partial class LeaderWatch(AgentContext agent, ManagerList managers, ClusterConnector connector)
 {
     private const int MaxResponseBytes = 4 * 1024;
 
@@ -25,25 +25,25 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
     {
         // Spread the nodes across the managers.
         var first = (int)(agent.Randomness.Next() * ushort.MaxValue);
-        for (var tries = 1; ; tries++)
+        for (var attempts = 1; ; attempts++)
         {
-            var others = roster.Known.Remove(manager);
+            var others = managers.Known.Remove(manager);
             if (others.Length > 0)
             {
-                var notice = await TryQueryAsync(others[(first + tries) % others.Length], term, ct);
-                if (notice?.Term > term && LeaderHint.Parse(notice.Address) is { Length: > 0 } leader
+                var leaderInfo = await TryQueryAsync(others[(first + attempts) % others.Length], term, ct);
+                if (leaderInfo?.Term > term && LeaderHint.Parse(leaderInfo.Address) is { Length: > 0 } leader
                     && leader != manager)
                     return leader;
             }
-            await Task.Delay(RetryBackoff.Delay(tries, agent.Randomness.Next()), agent.Clock, ct);
+            await Task.Delay(RetryBackoff.Delay(attempts, agent.Randomness.Next()), agent.Clock, ct);
         }
     }
 
-    private async Task<LeaderNotice?> TryQueryAsync(string other, ulong term, CancellationToken ct)
+    private async Task<LeaderInfo?> TryQueryAsync(string other, ulong term, CancellationToken ct)
     {
         try
         {
-            using var client = connector.CreateStreamingClient(other, roster.Settings.HeartbeatPeriod / 2);
+            using var client = connector.CreateStreamingClient(other, managers.Settings.HeartbeatPeriod / 2);
             client.MaxResponseContentBufferSize = MaxResponseBytes;
             var path = string.Create(
                 CultureInfo.InvariantCulture, $"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}");
@@ -54,8 +54,8 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
             };
             using var response = await client.SendAsync(request, ct);
             return response.IsSuccessStatusCode
-                ? RecordSerializer.Deserialize<LeaderNotice>(await response.Content.ReadAsByteArrayAsync(ct))
-                : throw new IOException(await RefusalText.ReadAsync(response, ct));
+                ? RecordSerializer.Deserialize<LeaderInfo>(await response.Content.ReadAsByteArrayAsync(ct))
+                : throw new IOException(await ErrorBody.ReadAsync(response, ct));
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException)
         {

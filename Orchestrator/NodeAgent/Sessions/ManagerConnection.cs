@@ -44,7 +44,7 @@ internal sealed class ManagerConnection(
 
     private static async Task<SessionException> ReadRejectionAsync(HttpResponseMessage response, CancellationToken ct)
     {
-        var text = await RefusalText.ReadAsync(response, ct);
+        var text = await ErrorBody.ReadAsync(response, ct);
         return new SessionException(text, response.StatusCode == HttpStatusCode.Gone)
         {
             IsClone = response.StatusCode == HttpStatusCode.Conflict,

@@ -20,18 +20,18 @@ internal sealed class StreamDialer(ClusterConnector connector, TimeProvider time
 
     /// <summary>Sends an extended CONNECT request (RFC 8441).</summary>
     /// <exception cref="HttpRequestException">the manager is unreachable, or no longer expects the stream</exception>
-    public async Task<Connection> DialAsync(StreamInvitation invitation, CancellationToken ct)
+    public async Task<Connection> DialAsync(DialBackMessage dialBack, CancellationToken ct)
     {
         using var request = new HttpRequestMessage(
             HttpMethod.Connect,
-            new Uri($"{ClusterPaths.Streams}/{Uri.EscapeDataString(invitation.StreamId)}", UriKind.Relative))
+            new Uri($"{ClusterPaths.Streams}/{Uri.EscapeDataString(dialBack.StreamId)}", UriKind.Relative))
         {
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
             Headers = { Protocol = Protocol },
         };
-        var client = TakeIdle(invitation.Manager)
-            ?? connector.CreateStreamingClient(invitation.Manager, PingInterval, windowBytes: WindowBytes);
+        var client = TakeIdle(dialBack.Manager)
+            ?? connector.CreateStreamingClient(dialBack.Manager, PingInterval, windowBytes: WindowBytes);
         HttpResponseMessage? response = null;
         try
         {
@@ -40,7 +40,7 @@ internal sealed class StreamDialer(ClusterConnector connector, TimeProvider time
             return new Connection(new ResetAwareTransport(transport, time), isReusable =>
             {
                 response.Dispose();
-                (isReusable ? SwapIdle(invitation.Manager, client) : client)?.Dispose();
+                (isReusable ? SwapIdle(dialBack.Manager, client) : client)?.Dispose();
             });
         }
         catch

@@ -17,11 +17,11 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Streams.StreamServer");
-    private readonly Channel<StreamInvitation> _invitations =
-        Channel.CreateBounded<StreamInvitation>(agent.Options.MaxStreams * 2);
+    private readonly Channel<DialBackMessage> _dialBacks =
+        Channel.CreateBounded<DialBackMessage>(agent.Options.MaxStreams * 2);
 
     /// <summary>Never waits. Under overload the invitation is dropped, and the manager repeats it.</summary>
-    public void Invite(StreamInvitation invitation) => _invitations.Writer.TryWrite(invitation);
+    public void QueueDialBack(DialBackMessage dialBack) => _dialBacks.Writer.TryWrite(dialBack);
 
     /// <summary>Runs until cancelled, and then resets all streams.</summary>
     public async Task RunAsync(CancellationToken ct)
@@ -30,15 +30,15 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         var open = new Dictionary<string, Task>(StringComparer.Ordinal);
         try
         {
-            await foreach (var invitation in _invitations.Reader.ReadAllAsync(ct))
+            await foreach (var dialBack in _dialBacks.Reader.ReadAllAsync(ct))
             {
                 foreach (var (id, work) in open)
                     if (work.IsCompleted)
                         open.Remove(id);
                 // A rejection needs a connection too, so rejections have a limit of their own.
-                if (open.Count < agent.Options.MaxStreams * 2 && !open.ContainsKey(invitation.StreamId))
-                    open[invitation.StreamId] =
-                        RunStreamAsync(dialer, invitation, open.Count >= agent.Options.MaxStreams, ct);
+                if (open.Count < agent.Options.MaxStreams * 2 && !open.ContainsKey(dialBack.StreamId))
+                    open[dialBack.StreamId] =
+                        RunStreamAsync(dialer, dialBack, open.Count >= agent.Options.MaxStreams, ct);
             }
         }
         finally
@@ -48,13 +48,13 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
     }
 
     private async Task RunStreamAsync(
-        StreamDialer dialer, StreamInvitation invitation, bool isOverLimit, CancellationToken ct)
+        StreamDialer dialer, DialBackMessage dialBack, bool isOverLimit, CancellationToken ct)
     {
         await Task.Yield();
         try
         {
             await new CallWatchdog(agent.Clock)
-                .RunAsync(token => ServeAsync(dialer, invitation, isOverLimit, token), ct);
+                .RunAsync(token => ServeAsync(dialer, dialBack, isOverLimit, token), ct);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -66,22 +66,22 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         }
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException)
         {
-            LogReset(invitation.Manager, e.Message);
+            LogReset(dialBack.Manager, e.Message);
         }
         catch (Exception e)
         {
-            LogFailed(invitation.Manager, e);
+            LogFailed(dialBack.Manager, e);
         }
     }
 
     private async Task ServeAsync(
-        StreamDialer dialer, StreamInvitation invitation, bool isOverLimit, CancellationToken ct)
+        StreamDialer dialer, DialBackMessage dialBack, bool isOverLimit, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        using var connection = agent.ConnectLocally(invitation.StreamId) is { } local
+        using var connection = agent.ConnectLocally(dialBack.StreamId) is { } local
             ? new StreamDialer.Connection(local, _ => local.Dispose())
-            : await dialer.DialAsync(invitation, handshake.Token);
+            : await dialer.DialAsync(dialBack, handshake.Token);
         await using var stream = new NodeStream(connection.Transport);
         var handler = await ReadRequestAsync(stream, handshake.Token);
         var error = isOverLimit ? $"the limit of {agent.Options.MaxStreams} open streams is reached"

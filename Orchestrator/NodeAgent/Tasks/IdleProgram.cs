@@ -16,7 +16,7 @@ internal static class IdleProgram
     public static (ContainerSpec Container, TaskFolder? Mounted) Install(
         TaskId task, ContainerSpec container, TaskFolder? mounted, NodeDescription node, TaskFileStore files)
     {
-        if (!node.RunsImages)
+        if (!node.RunsContainers)
             return (container with { Command = ["/bin/sleep"], Args = ["infinity"] }, mounted);
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");

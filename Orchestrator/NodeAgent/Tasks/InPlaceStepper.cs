@@ -21,7 +21,7 @@ internal static class InPlaceStepper
 
     /// <param name="defaultStep">the step that the main container would take otherwise</param>
     /// <returns>null if the default step applies</returns>
-    public static Step? Decide(TaskRecord task, InspectResult seen, Step defaultStep, DateTimeOffset now)
+    public static Step? Decide(TaskRecord task, InspectResult observed, Step defaultStep, DateTimeOffset now)
     {
         if (!CanRestart(task))
             return null;
@@ -32,7 +32,7 @@ internal static class InPlaceStepper
                 Suspension = new() { Number = requested.Number, Since = now },
             });
         // Unless all containers were observed, the default step inspects them or reports their removal.
-        if (seen is not InspectResult.Seen found || (task.IsPod && seen.PodContainers is null))
+        if (observed is not InspectResult.Present found || (task.IsPod && observed.PodContainers is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
         if (found.Container is { Interruption: not null, StartedAt: null })
@@ -46,8 +46,8 @@ internal static class InPlaceStepper
 
     /// <summary>A task cannot restart if it is ending, was deleted by the managers, or is fenced by its node.</summary>
     private static bool CanRestart(TaskRecord task) =>
-        task is { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
-        && task.Assignment.Desired < TaskState.Shutdown && task.Pod?.Ending is null;
+        task is { IsDeleted: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
+        && task.Assignment.Desired < TaskState.Shutdown && task.Pod?.FinalStatus is null;
 
     /// <summary>The task is stopping or stopped, and will start again.</summary>
     public static bool IsDown(TaskRecord task) =>
@@ -82,14 +82,14 @@ internal static class InPlaceStepper
     private static bool IsSuspended(TaskRecord task) =>
         task.Status.Suspension is { Phase: not SuspensionPhase.Resumed };
 
-    private static Step WhileSuspended(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    private static Step WhileSuspended(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
         var progress = task.Status.Suspension!;
-        var isRunning = (seen.PodContainers ?? []).Append(seen.Container)
+        var isRunning = (observed.PodContainers ?? []).Append(observed.Container)
             .Any(container => container is { State: ContainerState.Running, NameInPod: not PodRole.Pause });
         // The suspension's time limit does not shorten the grace period: a database must be able to shut down cleanly.
         if (isRunning && progress.Phase == SuspensionPhase.Stopping)
-            return TaskStepper.Drain(task, seen, now) ?? new SuspendTask();
+            return TaskStepper.Drain(task, observed, now) ?? new SuspendTask();
         // The suspension ends at its deadline, or if a container runs again although it had stopped.
         var deadline = ResumeTimeOf(task, progress, now);
         if (isRunning || deadline <= now)
@@ -104,10 +104,10 @@ internal static class InPlaceStepper
             {
                 Phase = phase,
                 WasKilled = progress.WasKilled
-                    || seen.Container is { ExitCode: ContainerStatus.SigkillExitCode, OutOfMemory: false },
+                    || observed.Container is { ExitCode: ContainerStatus.SigkillExitCode, OutOfMemory: false },
             },
             Container = new ContainerStatus { ContainerId = task.ContainerId },
-            Containers = new PodView(task, seen).Statuses,
+            Containers = new PodView(task, observed).Statuses,
         });
     }
 
@@ -130,15 +130,15 @@ internal static class InPlaceStepper
         return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
-    private static Step? AfterFailure(TaskRecord task, InspectResult.Seen seen, Step defaultStep, DateTimeOffset now)
+    private static Step? AfterFailure(TaskRecord task, InspectResult.Present observed, Step defaultStep, DateTimeOffset now)
     {
         if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts)
             return null;
-        if (task.IsPod && new PodView(task, seen).Pause?.State != ContainerState.Running)
+        if (task.IsPod && new PodView(task, observed).Pause?.State != ContainerState.Running)
             return null; // the pause container owns the pod's network
         if (defaultStep is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
-        if (seen.Container is not { State: ContainerState.Exited } exited
+        if (observed.Container is not { State: ContainerState.Exited } exited
             || defaultStep is not Step.Report { Status: var finalStatus })
             return null;
         if (finalStatus.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)

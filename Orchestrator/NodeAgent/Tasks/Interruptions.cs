@@ -13,7 +13,7 @@ internal static class Interruptions
     /// <param name="container">null if it does not exist</param>
     public static bool NeedsCheck(TaskRecord task, ContainerObservation? container)
     {
-        if (task is not { Dropped: false, Stopped: false, Assignment.Desired: < TaskState.Shutdown }
+        if (task is not { IsDeleted: false, Stopped: false, Assignment.Desired: < TaskState.Shutdown }
             || task.Status.State.IsTerminal())
             return false;
         if (container is null)
@@ -21,7 +21,7 @@ internal static class Interruptions
         // A host that crashes may lose the record of the start.
         return container.State == ContainerState.Created
             ? task.Started
-            : container.State == ContainerState.Exited && !TaskEnd.IsOomKill(container);
+            : container.State == ContainerState.Exited && !TerminalStatus.IsOomKill(container);
     }
 
     /// <returns>the container with the reason of its exit: an interruption, or the output of its health check</returns>

@@ -23,7 +23,7 @@ public sealed record LongRequests
     [Key(1)] public ImmutableArray<string> Peers { get; init; } = [];
 
     /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>
-    internal static Step? Next(TaskRecord task, InspectResult.Seen inspected, DateTimeOffset now)
+    internal static Step? Next(TaskRecord task, InspectResult.Present inspected, DateTimeOffset now)
     {
         if (task.DrainingSince is not { } since)
             return null;
@@ -44,7 +44,7 @@ public sealed record LongRequests
 
     /// <summary>Phase 2: polls the slow requests' connections. A backward clock step also ends the phase.</summary>
     private static Step AwaitRequests(
-        TaskRecord task, InspectResult.Seen inspected, DateTimeOffset since, DateTimeOffset now)
+        TaskRecord task, InspectResult.Present inspected, DateTimeOffset since, DateTimeOffset now)
     {
         var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive;
         if (now < since || now >= since + task.StopGracePeriod || haveRequestsEnded)

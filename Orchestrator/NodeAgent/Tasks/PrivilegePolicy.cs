@@ -8,8 +8,8 @@ namespace Orchestrator.NodeAgent.Tasks;
 internal static class PrivilegePolicy
 {
     /// <summary>The host access that this node allows, as reported to the scheduler.</summary>
-    public static AgentAbilities Allowed(AgentContext agent) =>
-        RunsProcesses(agent) ? AgentAbilities.None : agent.Options.AllowedHostAccess;
+    public static AgentCapabilities Allowed(AgentContext agent) =>
+        RunsProcesses(agent) ? AgentCapabilities.None : agent.Options.AllowedHostAccess;
 
     /// <exception cref="RuntimeException">Rejected: the task must not run here; Pending: no token yet</exception>
     public static TaskPrivileges Grant(AgentContext agent, Assignment task)

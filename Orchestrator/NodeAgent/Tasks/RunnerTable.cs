@@ -185,8 +185,8 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private void StartReplacement(TaskId predecessor)
     {
-        if (_replacementOf.TryGetValue(predecessor, out var successor) && Find(predecessor) is { } old)
-            Find(successor)?.StartAfter(old.View.Task);
+        if (_replacementOf.TryGetValue(predecessor, out var replacement) && Find(predecessor) is { } old)
+            Find(replacement)?.StartAfter(old.View.Task);
     }
 
     private string? ReasonToWait(Assignment task)
@@ -209,7 +209,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     }
 
     private static bool LosesNetwork(TaskAndContainer view, TaskId owner) =>
-        view.Seen.AnyRunning && SharesNetwork(view.Task.Assignment, owner)
+        view.Observed.AnyRunning && SharesNetwork(view.Task.Assignment, owner)
         && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task));
 
     private static bool SharesNetwork(Assignment task, TaskId owner) =>

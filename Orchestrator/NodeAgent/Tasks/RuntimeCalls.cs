@@ -265,7 +265,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     {
         // After a reboot, the task's secrets and networks are gone, and the managers may have replaced it.
         if (task.Boot != agent.Uptime().Boot)
-            throw TaskEnd.ErrorFor(TaskErrorKind.HostEvent);
+            throw TerminalStatus.ErrorFor(TaskErrorKind.HostEvent);
         if (task.IsPod)
             await RestartSidecarsAsync(task, ct);
         await BeforeStartAsync(task.Assignment, podContainer: null, ct);
@@ -278,7 +278,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         var pod = new PodView(task, InspectResult.Absent with { PodContainers = await _pods.ListAsync(task, ct) });
         if (pod.Pause is { State: ContainerState.Exited } pause
             && (await Interruptions.CheckAsync(agent, task, pause, ct)).Interruption is { } interruption)
-            throw TaskEnd.ErrorFor(interruption);
+            throw TerminalStatus.ErrorFor(interruption);
         if (pod.Pause?.State != ContainerState.Running)
             throw new RuntimeException(RuntimeFailure.Rejected, $"{PodStepper.PauseTitle} has ended");
         foreach (var (spec, record, _) in pod.Containers.Where(item => item.IsSidecar && !item.IsRunning))
@@ -359,7 +359,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 (container, uploaded) = IdleProgram.Install(task.TaskId, container, uploaded, node(), agent.Files);
             return new RuntimeTask(
                 task.TaskId, agent.Identity.Current.ClusterId, task.NodeId, task.ServiceId, task.ServiceName,
-                task.TaskName, GrantedResources.AddTo(container, task.Granted))
+                task.TaskName, AllocatedResources.AddTo(container, task.Allocated))
             {
                 Limits = CapToNode(task.Template.Resources?.Limits ?? new()),
                 HostPorts = hasOwnAddress ? [] : task.HostPorts,
@@ -367,7 +367,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 Namespace = task.Namespace,
                 NodeNetwork = task.NodeNetwork,
                 Domain = IdentityOptions.DomainOf(task),
-                Devices = GrantedResources.DevicesOf(task.Granted),
+                Devices = AllocatedResources.DevicesOf(task.Allocated),
                 LogDriver = task.Template.LogDriver,
                 Shared = SourcesOf(task),
                 Privileges = PrivilegePolicy.Grant(agent, task),

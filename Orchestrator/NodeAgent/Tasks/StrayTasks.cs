@@ -16,7 +16,7 @@ internal static class StrayTasks
     {
         var (task, inspection) = other;
         var hasEnded = task.Status.State.IsTerminal();
-        if (!task.Dropped && !hasEnded)
+        if (!task.IsDeleted && !hasEnded)
             return false; // not stray: neither deleted by the managers nor ended
         if (inspection is not InspectResult.NotInspected)
             return inspection.AnyRunning;

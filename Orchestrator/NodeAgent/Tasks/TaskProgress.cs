@@ -8,7 +8,7 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>A task and the last observation of its container.</summary>
-public sealed record TaskAndContainer(TaskRecord Task, InspectResult Seen);
+public sealed record TaskAndContainer(TaskRecord Task, InspectResult Observed);
 
 /// <summary>Applies the outcome of a step (a runtime call or a status report) to the agent's task record.</summary>
 /// <remarks>Pure. An Unknown observation forces a new inspection. Dropped means deleted by the managers.</remarks>
@@ -66,7 +66,7 @@ public static class TaskProgress
     {
         Step.Stop { Unhealthy: true } or SuspendTask { Unhealthy: true } =>
             view with { Task = view.Task with { Unhealthy = true } },
-        Step.Stop { Ending: { } ending } => view with { Task = PodProgress.End(view.Task, ending) },
+        Step.Stop { FinalStatus: { } finalStatus } => view with { Task = PodProgress.End(view.Task, finalStatus) },
         _ => view,
     };
 
@@ -76,8 +76,8 @@ public static class TaskProgress
         call switch
         {
             ScanPorts scan => PortDetector.WithScanResult(view, scan, found?.Listening ?? []),
-            Step.Probe probe when view.Seen is InspectResult.Seen seen =>
-                view with { Seen = seen with { ProbedAt = probe.At, IsActive = found is not null } },
+            Step.Probe probe when view.Observed is InspectResult.Present observed =>
+                view with { Observed = observed with { ProbedAt = probe.At, IsActive = found is not null } },
             Step.Probe => view,
             Step.Drain drain => AfterDrainCheck(view, drain, found),
             _ => AfterContainerCall(WithNotice(WithoutBackoff(view.Task, call), call, found), call, found),
@@ -87,9 +87,9 @@ public static class TaskProgress
         TaskAndContainer view, Step.Drain drain, ContainerObservation? found) => view with
     {
         Task = view.Task with { DrainingSince = view.Task.DrainingSince ?? drain.At },
-        Seen = view.Seen is InspectResult.Seen running
+        Observed = view.Observed is InspectResult.Present running
             ? running with { ProbedAt = drain.At, IsActive = found is not null, Requests = found?.Requests ?? [] }
-            : view.Seen,
+            : view.Observed,
     };
 
     /// <summary>An inspection between the retries of a start or a stop does not reset the failure count.</summary>
@@ -127,7 +127,7 @@ public static class TaskProgress
         };
 
     /// <summary>The call was cancelled by a change of desired state, so its effect is unknown.</summary>
-    public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Seen = InspectResult.Unknown };
+    public static TaskAndContainer Invalidate(TaskAndContainer view) => view with { Observed = InspectResult.Unknown };
 
     /// <summary>Applies a failed call. A permanent error (a rejection) fails the task; others are retried.</summary>
     public static TaskAndContainer ApplyFailure(
@@ -137,12 +137,12 @@ public static class TaskProgress
             // A pod stops its other containers first. NotFound is permanent, even if a dead container is still listed.
             RuntimeFailure.Rejected or RuntimeFailure.NotFound
                 when call is Step.Start or StartPodContainer or RestartTask && view.Task.IsPod => new TaskAndContainer(
-                    PodProgress.End(view.Task, TaskEnd.OnError(view.Task, error, moment.Now)),
+                    PodProgress.End(view.Task, TerminalStatus.OnError(view.Task, error, moment.Now)),
                     InspectResult.Unknown),
             RuntimeFailure.NotFound when call is not Step.Prepare && !view.Task.IsPod => // the container is gone
-                view with { Seen = InspectResult.Absent },
-            RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
-                view with { Task = view.Task.WithStatus(TaskEnd.OnError(view.Task, error, moment.Now)) },
+                view with { Observed = InspectResult.Absent },
+            RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.IsDeleted =>
+                view with { Task = view.Task.WithStatus(TerminalStatus.OnError(view.Task, error, moment.Now)) },
             _ => ScheduleRetry(view, call, error, moment),
         };
 
@@ -153,11 +153,11 @@ public static class TaskProgress
         var retryAt = moment.Now + RetryBackoff.Delay(failures, moment.Random);
         var task = view.Task with { Failures = failures, RetryAt = retryAt };
         var blocksStart = call is Step.Prepare or Step.Start or StartPodContainer { IsRestart: false } or RestartTask;
-        if (blocksStart && !task.Dropped && task.Status.Error != error.Message)
+        if (blocksStart && !task.IsDeleted && task.Status.Error != error.Message)
             task = task with { Status = task.Status.WithError(error.Message) };
         var mayHaveChangedContainer = call is Step.Start or Step.Stop or Step.Prepare or StartPodContainer
             or StopSidecar or SuspendTask or RestartTask;
-        return new TaskAndContainer(task, mayHaveChangedContainer ? InspectResult.Unknown : view.Seen);
+        return new TaskAndContainer(task, mayHaveChangedContainer ? InspectResult.Unknown : view.Observed);
     }
 }
 

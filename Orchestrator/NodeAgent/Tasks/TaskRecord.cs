@@ -27,7 +27,7 @@ public sealed record TaskRecord
     [Key(5)] public bool Unhealthy { get; init; }
 
     /// <summary>The managers have deleted the task, so its containers and files are removed.</summary>
-    [Key(6)] public bool Dropped { get; init; }
+    [Key(6)] public bool IsDeleted { get; init; }
 
     /// <summary>Consecutive failed runtime calls.</summary>
     [Key(7)] public int Failures { get; init; }
@@ -108,7 +108,7 @@ public sealed record TaskRecord
             Template = new TaskTemplate { Container = new ContainerSpec { Image = "" } },
         },
         ContainerId = containerId,
-        Dropped = true,
+        IsDeleted = true,
     };
 
     /// <summary>Drops the registry credentials, which are not needed once the container exists.</summary>
@@ -149,7 +149,7 @@ public sealed record TaskRecord
 
     /// <summary>Sets the status, and carries over the fields that must outlast a status change.</summary>
     public TaskRecord WithStatus(TaskStatus next) =>
-        WithCarriedFields(EndsWithHost && next.State == TaskState.Shutdown ? TaskEnd.OnHostShutdown(next) : next);
+        WithCarriedFields(EndsWithHost && next.State == TaskState.Shutdown ? TerminalStatus.OnHostShutdown(next) : next);
 
     private TaskRecord WithCarriedFields(TaskStatus next) => this with
     {
@@ -174,7 +174,7 @@ public sealed record TaskRecord
     {
         Assignment = assigned.Desired >= Assignment.Desired ? assigned : assigned with { Desired = Assignment.Desired },
         Status = assigned.StoredStatus.State > Status.State ? assigned.StoredStatus : Status,
-        Dropped = false,
+        IsDeleted = false,
     };
 
     /// <summary>Whether this is the task's main container, and not a duplicate with the same labels.</summary>

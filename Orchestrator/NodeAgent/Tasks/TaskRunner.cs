@@ -55,7 +55,7 @@ internal sealed class TaskRunner(
         ApplyCommand(view => view with { Task = view.Task.AfterPredecessor(other) });
 
     /// <summary>Removes a task that the managers have deleted.</summary>
-    public void Drop() => ApplyCommand(view => view with { Task = view.Task with { Dropped = true } });
+    public void MarkDeleted() => ApplyCommand(view => view with { Task = view.Task with { IsDeleted = true } });
 
     /// <inheritdoc cref="TaskRecord.AtHostShutdown"/>
     public void EndWithHost() => ApplyCommand(view => view with { Task = view.Task.AtHostShutdown() });
@@ -71,9 +71,9 @@ internal sealed class TaskRunner(
     });
 
     /// <summary>Sets a status that was determined without the runtime, unless the task has changed since.</summary>
-    public void Report(TaskRecord basedOn, TaskStatus status)
+    public void Report(TaskRecord expected, TaskStatus status)
     {
-        Update(view => ReferenceEquals(view.Task, basedOn)
+        Update(view => ReferenceEquals(view.Task, expected)
             ? TaskProgress.Invalidate(TaskProgress.ApplyReport(view, new Step.Report(status)))
             : view);
         _signal.Set();
@@ -105,7 +105,7 @@ internal sealed class TaskRunner(
             var view = View;
             await prober.SyncAsync(view);
             await sidecars.SyncAsync(view);
-            switch (TaskStepper.Next(view.Task, view.Seen, agent.Now))
+            switch (TaskStepper.Next(view.Task, view.Observed, agent.Now))
             {
                 case Step.Forget:
                     return;
@@ -258,12 +258,12 @@ internal sealed class TaskRunner(
     private void NotifyWaitersAndAbortCall()
     {
         var hasContainer = _view.Task.IsPod
-            ? _view.Seen is InspectResult.Seen { Container.State: not ContainerState.Created }
+            ? _view.Observed is InspectResult.Present { Container.State: not ContainerState.Created }
             : _view.Task.ContainerId.Length > 0;
-        if (hasContainer || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
+        if (hasContainer || _view.Task.IsDeleted || _view.Task.Status.State.IsTerminal())
             _hasContainer.TrySetResult();
         var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
-        if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
+        if (_view.Task.IsDeleted || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
             _abortOnShutdown?.CancelSoon();
         // A queued start could otherwise happen after a replacement is already running on another node.
         if (isOver)
@@ -284,7 +284,7 @@ internal sealed class TaskRunner(
         }
         if (ReferenceEquals(before.Task, after.Task))
             return;
-        if (!ReferenceEquals(before.Task.Status, after.Task.Status) && !after.Task.Dropped)
+        if (!ReferenceEquals(before.Task.Status, after.Task.Status) && !after.Task.IsDeleted)
             events.StatusChanged(TaskId, after.Task.Status);
         events.Changed();
     }

@@ -9,7 +9,7 @@ using Orchestrator.NodeAgent.Volumes;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step. A fenced task
-/// stops regardless of its desired state. <see cref="TaskRecord.Dropped"/> means that managers deleted it.</summary>
+/// stops regardless of its desired state. <see cref="TaskRecord.IsDeleted"/> means that managers deleted it.</summary>
 public static class TaskStepper
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
@@ -35,90 +35,90 @@ public static class TaskStepper
     private static readonly TimeSpan LongRequestPollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>In-place restarts and pods can override the main container's step. Failed calls back off.</summary>
-    public static Step Next(TaskRecord task, InspectResult seen, DateTimeOffset now)
+    public static Step Next(TaskRecord task, InspectResult observed, DateTimeOffset now)
     {
-        var step = Decide(task, seen, now);
-        if (InPlaceStepper.Decide(task, seen, step, now) is { } inPlace)
+        var step = Decide(task, observed, now);
+        if (InPlaceStepper.Decide(task, observed, step, now) is { } inPlace)
             step = inPlace;
         else if (task.IsPod)
-            step = PodStepper.Decide(task, seen, step, now);
+            step = PodStepper.Decide(task, observed, step, now);
         if (step is Step.Call && task.RetryAt is { } retry && retry > now && retry <= now + TaskProgress.MaxBackoff)
             return new Step.Wait(retry);
         return step;
     }
 
     /// <summary>Deletion overrides a terminal state, which overrides fencing and the desired state.</summary>
-    private static Step Decide(TaskRecord task, InspectResult seen, DateTimeOffset now)
+    private static Step Decide(TaskRecord task, InspectResult observed, DateTimeOffset now)
     {
-        if (task.Dropped)
-            return CleanUp(task, seen);
+        if (task.IsDeleted)
+            return CleanUp(task, observed);
         if (task.Status.State.IsTerminal())
-            return StayStopped(task, seen);
+            return StayStopped(task, observed);
         if (task.Fenced.Length > 0)
-            return Fence(task, seen, now);
+            return Fence(task, observed, now);
         return task.Assignment.Desired >= TaskState.Shutdown
-            ? ShutDown(task, seen, now)
-            : Advance(task, seen, now);
+            ? ShutDown(task, observed, now)
+            : Advance(task, observed, now);
     }
 
-    private static Step CleanUp(TaskRecord task, InspectResult seen) => seen switch
+    private static Step CleanUp(TaskRecord task, InspectResult observed) => observed switch
     {
         InspectResult.None => new Step.Forget(),
         InspectResult.NotInspected when task.ContainerId.Length == 0 => new Step.Locate(),
         InspectResult.NotInspected when !task.Stopped && !task.Status.State.IsTerminal() => Stop(task),
-        InspectResult.Seen { Container.State: ContainerState.Running } when !task.Stopped => Stop(task),
+        InspectResult.Present { Container.State: ContainerState.Running } when !task.Stopped => Stop(task),
         _ => new Step.Remove(task.ContainerId),
     };
 
     /// <summary>A terminal task keeps its container for the logs, but the container must not run.</summary>
-    private static Step StayStopped(TaskRecord task, InspectResult seen) => seen switch
+    private static Step StayStopped(TaskRecord task, InspectResult observed) => observed switch
     {
-        InspectResult.Seen { Container.State: ContainerState.Running } => Stop(task),
+        InspectResult.Present { Container.State: ContainerState.Running } => Stop(task),
         InspectResult.NotInspected when task.ContainerId.Length > 0 => Inspect(task), // a user may have started it
         _ => new Step.Wait(null),
     };
 
-    private static Step ShutDown(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
+    private static Step ShutDown(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.NotInspected when task.ContainerId.Length > 0 =>
             task.Stopped || MayDrain(task, now) ? Inspect(task) : Stop(task),
         InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
-        InspectResult.Seen { Container.State: ContainerState.Running } running =>
+        InspectResult.Present { Container.State: ContainerState.Running } running =>
             Drain(task, running, now) ?? Stop(task),
-        InspectResult.Seen { Container: var container } => new Step.Report(TaskEnd.OnShutdown(container, now)),
-        _ => new Step.Report(TaskEnd.OnShutdown(null, now)),
+        InspectResult.Present { Container: var container } => new Step.Report(TerminalStatus.OnShutdown(container, now)),
+        _ => new Step.Report(TerminalStatus.OnShutdown(null, now)),
     };
 
     /// <summary>Stops without draining, because a replacement may start soon.</summary>
-    private static Step Fence(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
+    private static Step Fence(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.NotInspected when task.ContainerId.Length > 0 => task.Stopped ? Inspect(task) : Stop(task),
         InspectResult.NotInspected when task.Status.State >= TaskState.Preparing => Inspect(task),
-        InspectResult.Seen { Container.State: ContainerState.Running } => Stop(task),
-        InspectResult.Seen { Container: var container } => new Step.Report(TaskEnd.OnFenced(task, container, now)),
-        _ => new Step.Report(TaskEnd.OnFenced(task, null, now)),
+        InspectResult.Present { Container.State: ContainerState.Running } => Stop(task),
+        InspectResult.Present { Container: var container } => new Step.Report(TerminalStatus.OnFenced(task, container, now)),
+        _ => new Step.Report(TerminalStatus.OnFenced(task, null, now)),
     };
 
     /// <summary>Waits for open connections to finish, because many programs drop them on the stop signal. The managers
     /// have already stopped new connections. Idle connections get <see cref="DrainTimeout"/>, those with unread data
     /// get <see cref="UnreadTimeout"/>, and proxied requests get the stop grace period.</summary>
     /// <returns>null when the container may be stopped</returns>
-    internal static Step? Drain(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    internal static Step? Drain(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
-        if (seen.Container.Pid == 0 || !MayDrain(task, now))
+        if (observed.Container.Pid == 0 || !MayDrain(task, now))
             return null;
-        if (LongRequests.Next(task, seen, now) is { } step) // a slow request must not block the service's traffic
+        if (LongRequests.Next(task, observed, now) is { } step) // a slow request must not block the service's traffic
             return step;
         var waited = now - (task.DrainingSince ?? now);
-        var drain = new Step.Drain(seen.Container, now, OnlyUnread: waited >= DrainTimeout)
+        var drain = new Step.Drain(observed.Container, now, OnlyUnread: waited >= DrainTimeout)
         {
             OnlyProxied = waited >= UnreadTimeout,
             WaitsForProxies = waited < task.StopGracePeriod,
             ExceptPeers = task.LongRequests?.Peers ?? [],
         };
-        if (task.DrainingSince is null || seen.ProbedAt is not { } probedAt)
+        if (task.DrainingSince is null || observed.ProbedAt is not { } probedAt)
             return drain;
-        if (!seen.IsActive) // no connection is left
+        if (!observed.IsActive) // no connection is left
             return null;
         var next = probedAt + (drain.OnlyProxied ? LongRequestPollInterval : SocketPollInterval);
         return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
@@ -133,79 +133,79 @@ public static class TaskStepper
     private static TimeSpan MaxDrain(TaskRecord task) =>
         task.StopGracePeriod > UnreadTimeout ? task.StopGracePeriod : UnreadTimeout;
 
-    private static Step Advance(TaskRecord task, InspectResult seen, DateTimeOffset now) => task.Status.State switch
+    private static Step Advance(TaskRecord task, InspectResult observed, DateTimeOffset now) => task.Status.State switch
     {
         < TaskState.Accepted => Report(task, TaskState.Accepted, "accepted", now),
         TaskState.Accepted => Report(task, TaskState.Preparing, "preparing", now),
-        TaskState.Preparing => Prepare(task, seen, now),
-        TaskState.Ready => AwaitStart(task, seen, now),
-        TaskState.Starting => Start(task, seen, now),
-        TaskState.Running => Run(task, seen, now),
+        TaskState.Preparing => Prepare(task, observed, now),
+        TaskState.Ready => AwaitStart(task, observed, now),
+        TaskState.Starting => Start(task, observed, now),
+        TaskState.Running => Run(task, observed, now),
         _ => throw new UnreachableException($"a task in state {task.Status.State} does not advance"),
     };
 
-    private static Step Prepare(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
+    private static Step Prepare(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
         InspectResult.None => new Step.Prepare(),
-        InspectResult.Seen => Report(task, TaskState.Ready, "prepared", now),
+        InspectResult.Present => Report(task, TaskState.Ready, "prepared", now),
         _ => Inspect(task),
     };
 
     /// <summary>A replacement task is prepared early, and waits here until its desired state lets it start.</summary>
-    private static Step AwaitStart(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
+    private static Step AwaitStart(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
-        InspectResult.None => new Step.Report(TaskEnd.Vanished(task, now)),
+        InspectResult.None => new Step.Report(TerminalStatus.Vanished(task, now)),
         InspectResult.NotInspected => Inspect(task),
-        InspectResult.Seen { Container.State: ContainerState.Created }
+        InspectResult.Present { Container.State: ContainerState.Created }
             when task.Assignment.Desired <= TaskState.Ready =>
             new Step.Wait(null),
         _ => Report(task, TaskState.Starting, "starting", now),
     };
 
-    private static Step Start(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
+    private static Step Start(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
-        InspectResult.Seen { Container: { State: ContainerState.Created } created } when task.Started =>
-            new Step.Report(TaskEnd.NotStarted(created, now)),
-        InspectResult.Seen { Container.State: ContainerState.Created } =>
+        InspectResult.Present { Container: { State: ContainerState.Created } created } when task.Started =>
+            new Step.Report(TerminalStatus.NotStarted(created, now)),
+        InspectResult.Present { Container.State: ContainerState.Created } =>
             task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
-        _ => Run(task, seen, now),
+        _ => Run(task, observed, now),
     };
 
-    private static Step Run(TaskRecord task, InspectResult seen, DateTimeOffset now) => seen switch
+    private static Step Run(TaskRecord task, InspectResult observed, DateTimeOffset now) => observed switch
     {
-        InspectResult.None => new Step.Report(TaskEnd.Vanished(task, now)),
-        InspectResult.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
-        InspectResult.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
+        InspectResult.None => new Step.Report(TerminalStatus.Vanished(task, now)),
+        InspectResult.Present { Container.State: ContainerState.Running } running => Run(task, running, now),
+        InspectResult.Present { Container: { } ended } => new Step.Report(TerminalStatus.OnExit(task, ended, now)),
         _ => Inspect(task),
     };
 
-    private static Step Run(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    private static Step Run(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
-        var running = seen.Container;
+        var running = observed.Container;
         if (task.Unhealthy || task.LivenessError.Length > 0 || running.Health == ContainerHealth.Unhealthy)
             return LeaveLoadBalancing(task, now) ?? Stop(task) with { Unhealthy = true };
         if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
             return Inspect(task);
-        var portCheck = PortCheck(task, seen, now);
-        var isFirstCheck = seen.ProbedAt is null; // check once before reporting that the task waits
-        return portCheck is not null && isFirstCheck ? portCheck : ReportOrWait(task, seen, portCheck, now);
+        var portCheck = PortCheck(task, observed, now);
+        var isFirstCheck = observed.ProbedAt is null; // check once before reporting that the task waits
+        return portCheck is not null && isFirstCheck ? portCheck : ReportOrWait(task, observed, portCheck, now);
     }
 
     /// <summary>A running container counts as starting until it is healthy, ready and listening.</summary>
     private static Step ReportOrWait(
-        TaskRecord task, InspectResult.Seen seen, Step.Probe? portCheck, DateTimeOffset now)
+        TaskRecord task, InspectResult.Present observed, Step.Probe? portCheck, DateTimeOffset now)
     {
         var awaitsReadiness = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
-        var isStarting = seen.Container.Health == ContainerHealth.Starting || portCheck is not null || awaitsReadiness;
+        var isStarting = observed.Container.Health == ContainerHealth.Starting || portCheck is not null || awaitsReadiness;
         var (state, known) = (isStarting ? TaskState.Starting : TaskState.Running, task.Status);
         if (state < known.CurrentState) // a state never goes back
             return new Step.Wait(null);
-        var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
+        var status = StatusOf(task, observed, state, MessageOf(state, awaitsReadiness, portCheck), portCheck, now);
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.AddsNothingTo(status))
             return new Step.Report(status);
         if (portCheck is null) // wake for the next scan for the HTTP port, or at the end of minReadySeconds
-            return TaskMinReady.LimitWait(task, PortDetector.NextScan(task, seen, now) ?? new Step.Wait(null), now);
-        var next = seen.ProbedAt!.Value + PortCheckInterval(task, now - StartOf(task, seen.Container));
+            return TaskMinReady.LimitWait(task, PortDetector.NextScan(task, observed, now) ?? new Step.Wait(null), now);
+        var next = observed.ProbedAt!.Value + PortCheckInterval(task, now - StartOf(task, observed.Container));
         return next > now ? new Step.Wait(next) { IsWatching = true } : portCheck;
     }
 
@@ -226,10 +226,10 @@ public static class TaskStepper
     }
 
     private static TaskStatus StatusOf(
-        TaskRecord task, InspectResult.Seen seen, TaskState state, string message, Step.Probe? portCheck,
+        TaskRecord task, InspectResult.Present observed, TaskState state, string message, Step.Probe? portCheck,
         DateTimeOffset now)
     {
-        var (running, known) = (seen.Container, task.Status);
+        var (running, known) = (observed.Container, task.Status);
         var status = new TaskStatus
         {
             State = state,
@@ -244,7 +244,7 @@ public static class TaskStepper
             Restarts = known.Restarts,
             IsPrimary = task.IsPrimary,
             OutOfMemoryAt = known.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
-            ImageVolumes = UncoveredVolumes.Of(task, seen),
+            ImageVolumes = UnmountedVolumes.Of(task, observed),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
         };
         // Load balancers send no new connections to a running task that has an error.
@@ -257,8 +257,8 @@ public static class TaskStepper
                 State = known.State,
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
-        status = PodView.AddPodStatus(task, seen, PortDetector.Apply(task, running, status, now));
-        var isChecked = seen.Container.Health != ContainerHealth.None || HasReadyProbe(task);
+        status = PodView.AddPodStatus(task, observed, PortDetector.Apply(task, running, status, now));
+        var isChecked = observed.Container.Health != ContainerHealth.None || HasReadyProbe(task);
         return TaskMinReady.Apply(task, status, isChecked, now);
     }
 
@@ -275,7 +275,7 @@ public static class TaskStepper
     /// <returns>null when the container may be stopped</returns>
     private static Step? LeaveLoadBalancing(TaskRecord task, DateTimeOffset now)
     {
-        var (current, reason) = (task.Status, TaskEnd.UnhealthyReason(task));
+        var (current, reason) = (task.Status, TerminalStatus.UnhealthyReason(task));
         if (task.Unhealthy || !LocalPorts.MayServe(task))
             return null;
         if (current.Error != reason)
@@ -285,9 +285,9 @@ public static class TaskStepper
     }
 
     /// <summary>Checks that a task listens before it gets traffic as Running. Null if no check is needed.</summary>
-    private static Step.Probe? PortCheck(TaskRecord task, InspectResult.Seen seen, DateTimeOffset now)
+    private static Step.Probe? PortCheck(TaskRecord task, InspectResult.Present observed, DateTimeOffset now)
     {
-        var (running, isListening) = (seen.Container, seen.IsActive);
+        var (running, isListening) = (observed.Container, observed.IsActive);
         var age = now - StartOf(task, running);
         if (!task.IsStarting || isListening || running.Pid == 0 || age < TimeSpan.Zero)
             return null;
@@ -383,8 +383,8 @@ public abstract record Step
     /// <remarks>Stops all containers of a pod, as <see cref="Remove"/> deletes them all.</remarks>
     public sealed record Stop(string ContainerId, TimeSpan Grace, bool Unhealthy) : Call
     {
-        /// <inheritdoc cref="PodRecord.Ending"/>
-        public TaskStatus? Ending { get; init; }
+        /// <inheritdoc cref="PodRecord.FinalStatus"/>
+        public TaskStatus? FinalStatus { get; init; }
     }
 
     /// <summary>Kill and delete the container.</summary>
@@ -456,16 +456,16 @@ public abstract record InspectResult
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
     public ImmutableArray<ContainerObservation>? PodContainers { get; init; }
 
-    public bool AnyRunning => this is Seen { Container.State: ContainerState.Running }
+    public bool AnyRunning => this is Present { Container.State: ContainerState.Running }
         || (PodContainers is { } others && others.Any(container => container.State == ContainerState.Running));
 
     public static InspectResult Of(ContainerObservation? container) =>
-        container is null ? Absent : new Seen(container);
+        container is null ? Absent : new Present(container);
 
     /// <param name="listed">a possibly stale list entry; a difference calls for an inspection</param>
     public bool DiffersFrom(ContainerObservation? listed) => this switch
     {
-        Seen { Container: var known } => listed is null
+        Present { Container: var known } => listed is null
             || known.State != listed.State
             || known.Health != listed.Health
             || (listed.Pid != 0 && known.Pid != listed.Pid), // an engine lists no process ids
@@ -473,7 +473,7 @@ public abstract record InspectResult
         _ => false, // the runner inspects it anyway
     };
 
-    public sealed record Seen(ContainerObservation Container) : InspectResult
+    public sealed record Present(ContainerObservation Container) : InspectResult
     {
         /// <summary>When <see cref="IsActive"/> was last determined; null if never.</summary>
         public DateTimeOffset? ProbedAt { get; init; }

@@ -62,7 +62,7 @@ internal sealed partial class Worker(
                 outbox.Put(task.TaskId, task.Status);
         }
         foreach (var task in set.Complete ? NotIn(set) : set.Removed)
-            Drop(task);
+            MarkDeleted(task);
         if (!set.Complete)
             return;
         agent.Files.RemoveAllExcept(runners.All().Select(runner => runner.TaskId));
@@ -71,7 +71,7 @@ internal sealed partial class Worker(
     }
 
     /// <summary>Stores received secrets and configs, and resumes the tasks that wait for them.</summary>
-    public void Apply(TaskFileSet set)
+    public void Apply(SecretOrConfigSet set)
     {
         agent.Files.Apply(set);
         foreach (var value in set.Provided)
@@ -125,7 +125,7 @@ internal sealed partial class Worker(
     {
         Volatile.Write(ref _hasAllAssignments, true);
         foreach (var runner in runners.All())
-            Drop(runner.TaskId);
+            MarkDeleted(runner.TaskId);
         try
         {
             while (await lister.ListAsync(ct) is { Count: > 0 } remaining)
@@ -137,8 +137,8 @@ internal sealed partial class Worker(
         }
         catch (OperationCanceledException)
         {
-            foreach (var (task, seen) in runners.All().Select(runner => runner.View))
-                LogRemaining(task.TaskId.Value, TaskStepper.Next(task, seen, agent.Now), task.Failures);
+            foreach (var (task, observed) in runners.All().Select(runner => runner.View))
+                LogRemaining(task.TaskId.Value, TaskStepper.Next(task, observed, agent.Now), task.Failures);
             throw;
         }
     }
@@ -180,9 +180,9 @@ internal sealed partial class Worker(
         return runners.All().Select(runner => runner.TaskId).Where(task => !assigned.Contains(task));
     }
 
-    private void Drop(TaskId task)
+    private void MarkDeleted(TaskId task)
     {
-        runners.Find(task)?.Drop();
+        runners.Find(task)?.MarkDeleted();
         outbox.Remove(task);
     }
 
@@ -218,7 +218,7 @@ internal sealed partial class Worker(
     {
         while (true)
         {
-            await _resync.WaitAsync(agent.Options.SweepInterval, ct);
+            await _resync.WaitAsync(agent.Options.ResyncInterval, ct);
             try
             {
                 // Read before reconciling: only with a complete assignment set does every container get a runner.
@@ -243,10 +243,10 @@ internal sealed partial class Worker(
         var duplicates = ImmutableArray.CreateBuilder<DuplicateContainer>();
         foreach (var runner in runners.All())
         {
-            var (task, seen) = runner.View;
+            var (task, observed) = runner.View;
             var byOwnership = containers[runner.TaskId]
                 .ToLookup(container => task.IsMain(container) || task.HasPodContainer(container));
-            if (NeedsInspection(task, seen, byOwnership[true]))
+            if (NeedsInspection(task, observed, byOwnership[true]))
                 runner.RequestInspection();
             duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
                 .Select(container => new DuplicateContainer(task, container.ContainerId)));
@@ -261,10 +261,10 @@ internal sealed partial class Worker(
         }
     }
 
-    private static bool NeedsInspection(TaskRecord task, InspectResult seen, IEnumerable<ContainerObservation> listed)
+    private static bool NeedsInspection(TaskRecord task, InspectResult observed, IEnumerable<ContainerObservation> listed)
     {
         if (!task.IsPod)
-            return seen.DiffersFrom(listed.FirstOrDefault());
+            return observed.DiffersFrom(listed.FirstOrDefault());
         return !task.Status.State.IsTerminal() || listed.Any(container => container.State == ContainerState.Running);
     }
 

@@ -48,8 +48,8 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         {
             await (hasAllResults ? _removalsDue.WaitAsync(ct) : _removalsDue.WaitAsync(RetryDelay, ct));
             var requests = _requests.Removals;
-            results.RemoveAll(result => requests.All(request => request.Id != result.Removal));
-            foreach (var request in requests.ExceptBy([.. results.Select(result => result.Removal)], item => item.Id))
+            results.RemoveAll(result => requests.All(request => request.Id != result.RemovalId));
+            foreach (var request in requests.ExceptBy([.. results.Select(result => result.RemovalId)], item => item.Id))
                 if (await TryRemoveAsync(runtime, request, ct) is { } result)
                     results.Add(result);
             monitor.ReportRemovals([.. results]);
@@ -103,18 +103,18 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         if (request.Volume.HasBecomeCurrent(node.Volumes?.Find(request.Volume.EngineName)))
             return new VolumeRemovalResult
             {
-                Removal = request.Id, Error = "it became the current copy after the cluster backup was taken",
+                RemovalId = request.Id, Error = "it became the current copy after the cluster backup was taken",
             };
         try
         {
             // The runtime skips a stale copy that has a higher generation than the request, so pass the maximum.
             await runtime.RemoveVolumeAsync(request.Volume with { Generation = long.MaxValue }, ct);
             LogRemoved(request.Volume.EngineName);
-            return new VolumeRemovalResult { Removal = request.Id };
+            return new VolumeRemovalResult { RemovalId = request.Id };
         }
         catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
         {
-            return new VolumeRemovalResult { Removal = request.Id, Error = e.Message };
+            return new VolumeRemovalResult { RemovalId = request.Id, Error = e.Message };
         }
         catch (RuntimeException e)
         {

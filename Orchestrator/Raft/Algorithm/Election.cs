@@ -5,7 +5,7 @@ namespace Orchestrator.Raft.Algorithm;
 internal sealed class Election(RaftState state)
 {
     /// <summary>The ID of a ReadIndex request that only probes a late leader. Every version responds to it.</summary>
-    public const ulong ProbeTicket = 0;
+    public const ulong ProbeRequestId = 0;
 
     private readonly HashSet<MemberId> _granted = [];
 
@@ -20,7 +20,7 @@ internal sealed class Election(RaftState state)
     private bool IsSoleVoter =>
         state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
-    private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.SilentTicks >= 2 * state.Options.HeartbeatTicks;
+    private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.TicksSinceRestart >= 2 * state.Options.HeartbeatTicks;
 
     /// <summary>There is an active leader, so a vote request would only be disruptive.</summary>
     public bool HasLeader =>
@@ -31,8 +31,8 @@ internal sealed class Election(RaftState state)
     {
         var isLeaderBusy = IsHeartbeatLate && isHostUp(state.Leader);
         // Keep probing the leader: a dead host is detected only when it fails to acknowledge data.
-        if (isLeaderBusy && state.Timer.SilentTicks % state.Options.HeartbeatTicks == 0)
-            state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
+        if (isLeaderBusy && state.Timer.TicksSinceRestart % state.Options.HeartbeatTicks == 0)
+            state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeRequestId));
         state.Timer.Tick(isLeaderBusy);
         if (!state.Timer.IsExpired && !IsSoleVoter)
             return;
@@ -111,7 +111,7 @@ internal sealed class Election(RaftState state)
     private void CountVote(MemberId voter)
     {
         _granted.Add(voter);
-        var votes = state.Members.Effective.Members.Count(member => member.Votes && _granted.Contains(member.Id));
+        var votes = state.Members.Effective.Members.Count(member => member.IsVoter && _granted.Contains(member.Id));
         if (votes < state.Members.Effective.Quorum())
             return;
         if (state.Role == RaftRole.PreCandidate)
@@ -124,7 +124,7 @@ internal sealed class Election(RaftState state)
     {
         foreach (var member in state.Members.Effective.Members)
         {
-            if (!member.Votes || member.Id == state.Self)
+            if (!member.IsVoter || member.Id == state.Self)
                 continue;
             var message = request(member.Id);
             if (message is Message.PreVote)

@@ -25,7 +25,7 @@ internal sealed class ElectionTimer
     public bool HasRecentLeaderContact => _elapsed < _electionTicks && !_leaderIsLost;
 
     /// <summary>Ticks since the last restart, including those of the grace period.</summary>
-    public int SilentTicks { get; private set; }
+    public int TicksSinceRestart { get; private set; }
 
     /// <summary>
     /// For a busy leader (silent, but its host is up), the timer pauses for a grace period just before the minimum
@@ -33,7 +33,7 @@ internal sealed class ElectionTimer
     /// </summary>
     public void Tick(bool isLeaderBusy)
     {
-        SilentTicks++;
+        TicksSinceRestart++;
         if (isLeaderBusy && _graceLeft > 0 && _elapsed == _electionTicks - 1)
             _graceLeft--;
         else
@@ -45,7 +45,7 @@ internal sealed class ElectionTimer
     /// <summary>Picks a new random timeout, so that a tie between members does not repeat.</summary>
     public void Restart()
     {
-        (_elapsed, SilentTicks) = (0, 0);
+        (_elapsed, TicksSinceRestart) = (0, 0);
         _graceLeft = _graceTicks;
         _leaderIsLost = false;
         _timeout = _random.Next(_electionTicks, 2 * _electionTicks);

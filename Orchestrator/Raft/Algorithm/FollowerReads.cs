@@ -4,26 +4,26 @@ namespace Orchestrator.Raft.Algorithm;
 internal sealed class FollowerReads(RaftState state)
 {
     private readonly LinkedList<ForwardedRead> _waiting = [];
-    private readonly Dictionary<ulong, LinkedListNode<ForwardedRead>> _byTicket = [];
+    private readonly Dictionary<ulong, LinkedListNode<ForwardedRead>> _byRequestId = [];
 
     private long _currentTick;
 
     private int TimeoutTicks => 2 * state.Options.ElectionTicks;
 
-    public void Request(ulong ticket)
+    public void Request(ulong requestId)
     {
-        if (state.Leader.IsNone || _waiting.Count >= state.Options.MaxPendingReads || _byTicket.ContainsKey(ticket))
+        if (state.Leader.IsNone || _waiting.Count >= state.Options.MaxPendingReads || _byRequestId.ContainsKey(requestId))
         {
-            state.Outbox.CompleteRead(new ReadReady(ticket, 0));
+            state.Outbox.CompleteRead(new ReadReady(requestId, 0));
             return;
         }
-        _byTicket.Add(ticket, _waiting.AddLast(new ForwardedRead(ticket, _currentTick)));
-        state.Outbox.Send(new Message.ReadIndex(state.Self, state.Leader, state.Term, ticket));
+        _byRequestId.Add(requestId, _waiting.AddLast(new ForwardedRead(requestId, _currentTick)));
+        state.Outbox.Send(new Message.ReadIndex(state.Self, state.Leader, state.Term, requestId));
     }
 
     public void OnReply(Message.ReadIndexReply reply)
     {
-        if (_byTicket.TryGetValue(reply.Ticket, out var pending))
+        if (_byRequestId.TryGetValue(reply.RequestId, out var pending))
             Complete(pending, reply.Index);
     }
 
@@ -44,9 +44,9 @@ internal sealed class FollowerReads(RaftState state)
     private void Complete(LinkedListNode<ForwardedRead> pending, ulong index)
     {
         _waiting.Remove(pending);
-        _byTicket.Remove(pending.Value.Ticket);
-        state.Outbox.CompleteRead(new ReadReady(pending.Value.Ticket, index));
+        _byRequestId.Remove(pending.Value.RequestId);
+        state.Outbox.CompleteRead(new ReadReady(pending.Value.RequestId, index));
     }
 
-    private readonly record struct ForwardedRead(ulong Ticket, long Since);
+    private readonly record struct ForwardedRead(ulong RequestId, long Since);
 }

@@ -46,7 +46,7 @@ internal sealed class LeaderState
     public void Begin()
     {
         _table.Update();
-        _uncommittedBytes = _state.Log.CostBetween(_state.Commit, _state.Log.Last.Index);
+        _uncommittedBytes = _state.Log.SizeBetween(_state.Commit, _state.Log.Last.Index);
         Append(EntryKind.Empty, default);
         _noOpIndex = _state.Log.Last.Index;
     }
@@ -86,8 +86,8 @@ internal sealed class LeaderState
             return ProposeResult.Transferring;
         if (command.Length > _state.Options.MaxEntryBytes)
             return ProposeResult.TooLarge;
-        var cost = RaftLog.CostOf(command.Length);
-        if (_uncommittedBytes > 0 && _uncommittedBytes + cost > _state.Options.MaxUncommittedBytes)
+        var size = RaftLog.SizeOf(command.Length);
+        if (_uncommittedBytes > 0 && _uncommittedBytes + size > _state.Options.MaxUncommittedBytes)
             return ProposeResult.Overloaded;
         Append(EntryKind.Command, command);
         return ProposeResult.Accepted;
@@ -125,7 +125,7 @@ internal sealed class LeaderState
         return ProposeResult.Accepted;
     }
 
-    public void Read(MemberId from, ulong ticket) => _reads.Add(from, ticket);
+    public void Read(MemberId from, ulong requestId) => _reads.Add(from, requestId);
 
     public void OnAppendReply(Message.AppendReply reply)
     {
@@ -160,7 +160,7 @@ internal sealed class LeaderState
     {
         var needed = _replication.Snapshots.KeepFrom(index);
         var isCheap = needed >= index
-            || _state.Log.CostBetween(needed - 1, index - 1) <= _state.Options.MaxUncommittedBytes;
+            || _state.Log.SizeBetween(needed - 1, index - 1) <= _state.Options.MaxUncommittedBytes;
         return isCheap ? needed : index;
     }
 
@@ -190,7 +190,7 @@ internal sealed class LeaderState
     private void Append(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
         _state.Log.Append(new LogEntry(_state.Log.Last.Index + 1, _state.Term, kind, payload));
-        _uncommittedBytes += RaftLog.CostOf(payload.Length);
+        _uncommittedBytes += RaftLog.SizeOf(payload.Length);
     }
 
     /// <summary>Only entries of the current term are committed by counting replicas: an older entry on a quorum can
@@ -200,7 +200,7 @@ internal sealed class LeaderState
         var agreed = _table.QuorumValue(_state.Log.Durable, static progress => progress.Match);
         if (agreed <= _state.Commit || _state.Log.TermAt(agreed) != _state.Term)
             return;
-        _uncommittedBytes -= _state.Log.CostBetween(_state.Commit, agreed);
+        _uncommittedBytes -= _state.Log.SizeBetween(_state.Commit, agreed);
         Invariant.Require(_uncommittedBytes >= 0, "what is committed was counted when it came");
         _state.CommitTo(agreed);
         if (_removals.IsAnyCommittedBy(agreed))
@@ -226,17 +226,17 @@ internal sealed class LeaderState
 
     /// <summary>A lagging voter would delay commits, so a learner may be at most one append batch behind.</summary>
     private bool PromotesOnlyCaughtUp(Membership next) => next.Members
-        .Where(member => member.Votes && !_state.Members.Effective.IsVoter(member.Id))
+        .Where(member => member.IsVoter && !_state.Members.Effective.IsVoter(member.Id))
         .All(member => IsCaughtUp(member.Id));
 
     private bool IsCaughtUp(MemberId id)
     {
         if (_table.Find(id) is not { State: ProgressState.Replicating } progress
-            || progress.SilentTicks >= ElectionTicks)
+            || progress.TicksSinceReply >= ElectionTicks)
             return false;
         var last = _state.Log.Last.Index;
         return progress.Match >= _state.Log.Base.Index
             && last - progress.Match <= (ulong)_state.Options.MaxAppendEntries
-            && _state.Log.CostBetween(progress.Match, last) <= _state.Options.MaxAppendBytes;
+            && _state.Log.SizeBetween(progress.Match, last) <= _state.Options.MaxAppendBytes;
     }
 }

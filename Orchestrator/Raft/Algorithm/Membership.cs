@@ -19,8 +19,8 @@ public sealed record Membership
 
 /// <param name="Node">the host's node ID; opaque to the core</param>
 /// <param name="Address">the address for peers; opaque to the core</param>
-/// <param name="Votes">false for a learner, which receives the log but does not count towards a quorum</param>
-public sealed record Member(MemberId Id, string Node, string Address, bool Votes);
+/// <param name="IsVoter">false for a learner, which receives the log but does not count towards a quorum</param>
+public sealed record Member(MemberId Id, string Node, string Address, bool IsVoter);
 
 /// <summary>A Raft member's random ID. A host that leaves and rejoins, or loses its disk, gets a new one.</summary>
 /// <param name="Value">0 = none</param>
@@ -49,7 +49,7 @@ public static class MembershipChange
         return null;
     }
 
-    public static bool IsVoter(this Membership membership, MemberId id) => membership.Find(id) is { Votes: true };
+    public static bool IsVoter(this Membership membership, MemberId id) => membership.Find(id) is { IsVoter: true };
 
     public static bool HasRemoved(this Membership membership, MemberId id) => membership.Removed.Contains(id);
 
@@ -57,7 +57,7 @@ public static class MembershipChange
     {
         var voters = 0;
         foreach (var member in membership.Members)
-            voters += member.Votes ? 1 : 0;
+            voters += member.IsVoter ? 1 : 0;
         return voters;
     }
 
@@ -70,16 +70,16 @@ public static class MembershipChange
     {
         Invariant.Require(membership.Find(id) is null, "a member is added once");
         Invariant.Require(!membership.HasRemoved(id), "a removed member never comes back");
-        return membership with { Members = Sorted(membership.Members.Add(new(id, node, address, Votes: false))) };
+        return membership with { Members = Sorted(membership.Members.Add(new(id, node, address, IsVoter: false))) };
     }
 
     /// <exception cref="InvariantException">no such member</exception>
     public static Membership Promote(this Membership membership, MemberId id) =>
-        membership.Replace(id, member => member with { Votes = true });
+        membership.Replace(id, member => member with { IsVoter = true });
 
     /// <exception cref="InvariantException">no such member</exception>
     public static Membership Demote(this Membership membership, MemberId id) =>
-        membership.Replace(id, member => member with { Votes = false });
+        membership.Replace(id, member => member with { IsVoter = false });
 
     /// <exception cref="InvariantException">no such member</exception>
     public static Membership WithAddress(this Membership membership, MemberId id, string address) =>
@@ -114,15 +114,15 @@ public static class MembershipChange
         var removed = before.Members.FirstOrDefault(member => next.Find(member.Id) is null);
         var added = next.Members.FirstOrDefault(member => before.Find(member.Id) is null);
         var toggled = next.Members.FirstOrDefault(
-            member => before.Find(member.Id) is { } old && old.Votes != member.Votes);
+            member => before.Find(member.Id) is { } old && old.IsVoter != member.IsVoter);
         return (removed, added, toggled) switch
         {
             (null, null, null) => next.Matches(before, anyAddress: true) && !next.Matches(before, anyAddress: false),
             (not null, null, null) => next.Matches(before.Remove(removed.Id), anyAddress: false),
-            (null, { Votes: false }, null) => !before.HasRemoved(added.Id)
+            (null, { IsVoter: false }, null) => !before.HasRemoved(added.Id)
                 && next.Matches(before.Add(added.Id, added.Node, added.Address), anyAddress: false),
-            (null, null, { Votes: true }) => next.Matches(before.Promote(toggled.Id), anyAddress: false),
-            (null, null, { Votes: false }) => next.Matches(before.Demote(toggled.Id), anyAddress: false),
+            (null, null, { IsVoter: true }) => next.Matches(before.Promote(toggled.Id), anyAddress: false),
+            (null, null, { IsVoter: false }) => next.Matches(before.Demote(toggled.Id), anyAddress: false),
             _ => false,
         };
     }

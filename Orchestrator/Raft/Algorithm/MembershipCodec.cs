@@ -25,7 +25,7 @@ internal static class MembershipCodec
         foreach (var member in membership.Members)
         {
             writer.Write(member.Id.Value);
-            writer.Write(member.Votes);
+            writer.Write(member.IsVoter);
             WriteText(writer, member.Node);
             WriteText(writer, member.Address);
         }

@@ -70,20 +70,20 @@ public abstract record Message(MemberId From, MemberId To, ulong Term)
     internal sealed record Forward(MemberId From, MemberId To, ulong Term, ReadOnlyMemory<byte> Command)
         : Message(From, To, Term)
     {
-        /// <summary>Chosen by the sender to correlate a <see cref="ForwardRefused"/>.</summary>
-        public ulong Ticket { get; init; }
+        /// <summary>Chosen by the sender to correlate a <see cref="ForwardRejected"/>.</summary>
+        public ulong RequestId { get; init; }
     }
 
     /// <summary>The command was rejected and is not in the log.</summary>
-    internal sealed record ForwardRefused(MemberId From, MemberId To, ulong Term, ulong Ticket, ProposeResult Reason)
+    internal sealed record ForwardRejected(MemberId From, MemberId To, ulong Term, ulong RequestId, ProposeResult Reason)
         : Message(From, To, Term);
 
     /// <summary>A follower requests the commit index, confirmed by a quorum.</summary>
-    /// <param name="Ticket">a request ID that the reply echoes; never reused</param>
-    internal sealed record ReadIndex(MemberId From, MemberId To, ulong Term, ulong Ticket) : Message(From, To, Term);
+    /// <param name="RequestId">a request ID that the reply echoes; never reused</param>
+    internal sealed record ReadIndex(MemberId From, MemberId To, ulong Term, ulong RequestId) : Message(From, To, Term);
 
     /// <param name="Index">0 if rejected: the receiver of the request is not, or no longer, the leader</param>
-    internal sealed record ReadIndexReply(MemberId From, MemberId To, ulong Term, ulong Ticket, ulong Index)
+    internal sealed record ReadIndexReply(MemberId From, MemberId To, ulong Term, ulong RequestId, ulong Index)
         : Message(From, To, Term);
 }
 

@@ -10,7 +10,7 @@ internal sealed class Outbox
     private readonly List<Message> _held = [];
     private readonly List<ReadReady> _reads = [];
     private readonly List<SnapshotRead> _snapshotReads = [];
-    private readonly List<RefusedForward> _refused = [];
+    private readonly List<RejectedForward> _rejected = [];
     private bool _isHolding;
     private bool _wantsSnapshot;
 
@@ -52,7 +52,7 @@ internal sealed class Outbox
 
     public void RequestSnapshot() => _wantsSnapshot = true;
 
-    public void RejectForward(RefusedForward forward) => _refused.Add(forward);
+    public void RejectForward(RejectedForward forward) => _rejected.Add(forward);
 
     public Ready Drain(Flush? flush, ImmutableArray<LogEntry> committed) => new()
     {
@@ -61,7 +61,7 @@ internal sealed class Outbox
         Committed = committed,
         Reads = Take(_reads),
         SnapshotReads = Take(_snapshotReads),
-        Refused = Take(_refused),
+        Rejected = Take(_rejected),
         WantsSnapshot = Take(ref _wantsSnapshot),
     };
 

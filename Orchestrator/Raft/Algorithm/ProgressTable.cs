@@ -5,7 +5,7 @@ internal sealed class ProgressTable(RaftState state)
 {
     private readonly List<ReplicationProgress> _members = [];
     private ReplicationProgress[] _voters = [];
-    private bool _selfVotes;
+    private bool _isSelfVoter;
 
     /// <summary>All peers, including learners and members that are being removed.</summary>
     public IReadOnlyList<ReplicationProgress> Members => _members;
@@ -31,7 +31,7 @@ internal sealed class ProgressTable(RaftState state)
         }
         foreach (var progress in _members)
             progress.AwaitedIndex = state.Log.Last.Index; // every peer is notified as soon as the change commits
-        _selfVotes = membership.IsVoter(state.Self);
+        _isSelfVoter = membership.IsVoter(state.Self);
         _voters = [.. _members.Where(progress => membership.IsVoter(progress.Id))];
     }
 
@@ -42,11 +42,11 @@ internal sealed class ProgressTable(RaftState state)
     /// <param name="own">this member's value</param>
     public ulong QuorumValue(ulong own, Func<ReplicationProgress, ulong> valueOf)
     {
-        var count = _voters.Length + (_selfVotes ? 1 : 0);
+        var count = _voters.Length + (_isSelfVoter ? 1 : 0);
         Span<ulong> reached = count <= 16 ? stackalloc ulong[count] : new ulong[count];
         for (var i = 0; i < _voters.Length; i++)
             reached[i] = valueOf(_voters[i]);
-        if (_selfVotes)
+        if (_isSelfVoter)
             reached[^1] = own;
         return Quorum.MajorityValue(reached);
     }
@@ -57,14 +57,14 @@ internal sealed class ProgressTable(RaftState state)
     {
         var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
         // The host check costs a system call, so the common case skips it.
-        return IsQuorum(peer => peer.SilentTicks < timeout)
+        return IsQuorum(peer => peer.TicksSinceReply < timeout)
             || IsQuorum(peer =>
-                peer.SilentTicks < timeout || (peer.SilentTicks < timeout + grace && isHostUp(peer.Id)));
+                peer.TicksSinceReply < timeout || (peer.TicksSinceReply < timeout + grace && isHostUp(peer.Id)));
     }
 
     /// <summary>The most up-to-date of the recently active voters.</summary>
     public ReplicationProgress? BestVoter(int ticks) =>
-        _voters.Where(progress => progress.SilentTicks < ticks).MaxBy(progress => progress.Match);
+        _voters.Where(progress => progress.TicksSinceReply < ticks).MaxBy(progress => progress.Match);
 
     public ReplicationProgress? FindVoter(MemberId id) => _voters.FirstOrDefault(progress => progress.Id == id);
 

@@ -55,7 +55,7 @@ internal sealed class RaftCore
         :
         [
             .. leader.Members.Select(member => new MemberProgress(
-                member.Id, member.Match, member.State, member.SilentTicks < _state.Options.ElectionTicks)),
+                member.Id, member.Match, member.State, member.TicksSinceReply < _state.Options.ElectionTicks)),
         ];
 
     public StepDownCause LastStepDown => _state.LastStepDown;
@@ -103,8 +103,8 @@ internal sealed class RaftCore
         _state.Leading?.Propose(command) ?? ProposeResult.NoLeader;
 
     /// <summary>Like <see cref="Propose"/>, but a follower forwards the command to the leader.</summary>
-    /// <param name="ticket">a request ID, returned in <see cref="Ready.Refused"/> on rejection</param>
-    public ProposeResult Forward(ReadOnlyMemory<byte> command, ulong ticket)
+    /// <param name="requestId">a request ID, returned in <see cref="Ready.Rejected"/> on rejection</param>
+    public ProposeResult Forward(ReadOnlyMemory<byte> command, ulong requestId)
     {
         if (_state.Leading is { } leader)
             return leader.Propose(command);
@@ -113,7 +113,7 @@ internal sealed class RaftCore
         if (command.Length > _state.Options.MaxEntryBytes)
             return ProposeResult.TooLarge;
         _state.Outbox.Send(
-            new Message.Forward(_state.Self, _state.Leader, _state.Term, command) { Ticket = ticket });
+            new Message.Forward(_state.Self, _state.Leader, _state.Term, command) { RequestId = requestId });
         return ProposeResult.Accepted;
     }
 
@@ -127,13 +127,13 @@ internal sealed class RaftCore
         _state.Leading?.Transfer(to) ?? ProposeResult.NoLeader;
 
     /// <summary>Requests a read index. The result appears exactly once in <see cref="Ready.Reads"/>.</summary>
-    /// <param name="ticket">a request ID that was never used before</param>
-    public void Read(ulong ticket)
+    /// <param name="requestId">a request ID that was never used before</param>
+    public void Read(ulong requestId)
     {
         if (_state.Leading is { } leader)
-            leader.Read(_state.Self, ticket);
+            leader.Read(_state.Self, requestId);
         else
-            _state.ForwardedReads.Request(ticket);
+            _state.ForwardedReads.Request(requestId);
     }
 
     /// <summary>Returns the pending work. Call repeatedly until the result is empty.</summary>
@@ -205,8 +205,8 @@ internal sealed class RaftCore
             Message.Vote => new Message.VoteReply(self, to, term, Granted: false),
             Message.Append or Message.SnapshotChunk =>
                 new Message.AppendReply(self, to, term, Accepted: false, default, ReadRound: 0),
-            Message.ReadIndex req => new Message.ReadIndexReply(self, to, term, req.Ticket, Index: 0),
-            Message.Forward req => new Message.ForwardRefused(self, to, term, req.Ticket, ProposeResult.NoLeader),
+            Message.ReadIndex req => new Message.ReadIndexReply(self, to, term, req.RequestId, Index: 0),
+            Message.Forward req => new Message.ForwardRejected(self, to, term, req.RequestId, ProposeResult.NoLeader),
             _ => null,
         };
         if (rejection is not null)
@@ -227,11 +227,11 @@ internal sealed class RaftCore
             case Message.AppendReply reply: _state.Leading?.OnAppendReply(reply); break;
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
             case Message.ReadIndex req: OnReadIndex(req); break;
-            case Message.ReadIndexReply { Ticket: Election.ProbeTicket } reply: _election.OnProbeReply(reply); break;
+            case Message.ReadIndexReply { RequestId: Election.ProbeRequestId } reply: _election.OnProbeReply(reply); break;
             case Message.ReadIndexReply reply: _state.ForwardedReads.OnReply(reply); break;
             case Message.Forward req: OnForward(req); break;
-            case Message.ForwardRefused refused:
-                _state.Outbox.RejectForward(new RefusedForward(refused.Ticket, refused.Reason));
+            case Message.ForwardRejected rejected:
+                _state.Outbox.RejectForward(new RejectedForward(rejected.RequestId, rejected.Reason));
                 break;
         }
     }
@@ -243,10 +243,10 @@ internal sealed class RaftCore
     private void OnReadIndex(Message.ReadIndex req)
     {
         if (_state.Leading is { } leader)
-            leader.Read(req.From, req.Ticket);
+            leader.Read(req.From, req.RequestId);
         else
             _state.Outbox.Send(
-                new Message.ReadIndexReply(_state.Self, req.From, _state.Term, req.Ticket, Index: 0));
+                new Message.ReadIndexReply(_state.Self, req.From, _state.Term, req.RequestId, Index: 0));
     }
 
     private void OnForward(Message.Forward req)
@@ -254,7 +254,7 @@ internal sealed class RaftCore
         var result = Propose(req.Command);
         _state.Leading?.MarkAwaited(req.From);
         if (result != ProposeResult.Accepted)
-            _state.Outbox.Send(new Message.ForwardRefused(_state.Self, req.From, _state.Term, req.Ticket, result));
+            _state.Outbox.Send(new Message.ForwardRejected(_state.Self, req.From, _state.Term, req.RequestId, result));
     }
 }
 

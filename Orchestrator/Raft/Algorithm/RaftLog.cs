@@ -48,7 +48,7 @@ internal sealed class RaftLog
     public bool HasUnflushed => _submitted < Last.Index;
 
     /// <summary>Bytes of an entry as the limits count them.</summary>
-    public static int CostOf(int payload) => payload + EntryOverhead;
+    public static int SizeOf(int payload) => payload + EntryOverhead;
 
     /// <returns>null if the entry is compacted or does not exist yet</returns>
     public ulong? TermAt(ulong index)
@@ -122,17 +122,17 @@ internal sealed class RaftLog
             return _recent.Entries;
         var count = 0;
         for (long bytes = 0; from + (ulong)count <= limit && count < maxEntries && bytes < maxBytes; count++)
-            bytes += CostOf(At(from + (ulong)count).Payload.Length);
+            bytes += SizeOf(At(from + (ulong)count).Payload.Length);
         _recent = (query, Copy(from, count));
         return _recent.Entries;
     }
 
     /// <summary>Bytes of the entries after <paramref name="from"/>, up to <paramref name="to"/>.</summary>
-    public long CostBetween(ulong from, ulong to)
+    public long SizeBetween(ulong from, ulong to)
     {
         long bytes = 0;
         for (var index = from + 1; index <= to; index++)
-            bytes += CostOf(At(index).Payload.Length);
+            bytes += SizeOf(At(index).Payload.Length);
         return bytes;
     }
 

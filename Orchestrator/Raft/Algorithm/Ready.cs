@@ -23,10 +23,10 @@ internal sealed record Ready
     public bool WantsSnapshot { get; init; }
 
     /// <summary>Forwarded commands that the leader rejected, by ticket.</summary>
-    public ImmutableArray<RefusedForward> Refused { get; init; } = [];
+    public ImmutableArray<RejectedForward> Rejected { get; init; } = [];
 
     public bool IsEmpty => Messages.IsEmpty && Flush is null && Committed.IsEmpty && Reads.IsEmpty
-        && SnapshotReads.IsEmpty && Refused.IsEmpty && !WantsSnapshot;
+        && SnapshotReads.IsEmpty && Rejected.IsEmpty && !WantsSnapshot;
 }
 
 /// <summary>
@@ -51,11 +51,11 @@ internal sealed record Flush
 
 internal readonly record struct HardState(ulong Term, MemberId Vote);
 
-/// <param name="Ticket">as given to <see cref="RaftCore.Read"/></param>
+/// <param name="RequestId">as given to <see cref="RaftCore.Read"/></param>
 /// <param name="Index">the read may proceed once this index is applied; 0 if no leader confirmed it</param>
-internal readonly record struct ReadReady(ulong Ticket, ulong Index);
+internal readonly record struct ReadReady(ulong RequestId, ulong Index);
 
 /// <param name="Offset">in bytes</param>
 internal readonly record struct SnapshotRead(MemberId To, LogPosition Position, long Offset, int MaxBytes);
 
-internal readonly record struct RefusedForward(ulong Ticket, ProposeResult Reason);
+internal readonly record struct RejectedForward(ulong RequestId, ProposeResult Reason);

@@ -8,7 +8,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     {
         foreach (var progress in table.Members)
         {
-            progress.SilentTicks++;
+            progress.TicksSinceReply++;
             progress.IsHeartbeatDue |= heartbeat;
             progress.IsCommitUpdateDue = true;
             Snapshots.Tick(progress);
@@ -72,7 +72,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
             progress.Next, state.Log.Last.Index, state.Options.MaxAppendBytes, state.Options.MaxAppendEntries);
         SendAppend(progress, entries, round);
         if (progress.State == ProgressState.Replicating)
-            progress.AddInflight(entries[^1].Index, state.Log.CostBetween(entries[0].Index - 1, entries[^1].Index));
+            progress.AddInflight(entries[^1].Index, state.Log.SizeBetween(entries[0].Index - 1, entries[^1].Index));
     }
 
     private void SendAppend(ReplicationProgress progress, ImmutableArray<LogEntry> entries, ulong round)

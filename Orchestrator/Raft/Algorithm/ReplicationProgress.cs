@@ -32,7 +32,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public bool ProbeSent { get; private set; }
 
     /// <summary>Ticks since the peer's last reply.</summary>
-    public int SilentTicks { get; set; }
+    public int TicksSinceReply { get; set; }
 
     /// <summary>The latest heartbeat round that the peer acknowledged, which confirms reads (ReadIndex).</summary>
     public ulong AckedRound { get; private set; }
@@ -57,7 +57,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
 
     public void OnReply(ulong round)
     {
-        SilentTicks = 0;
+        TicksSinceReply = 0;
         AckedRound = Math.Max(AckedRound, round);
     }
 

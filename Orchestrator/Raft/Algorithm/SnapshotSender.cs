@@ -38,7 +38,7 @@ internal sealed class SnapshotSender(RaftState state, ProgressTable table)
     {
         foreach (var progress in table.Members)
         {
-            if (progress.SilentTicks < state.Options.ElectionTicks && LastIndexOf(progress) is { } last)
+            if (progress.TicksSinceReply < state.Options.ElectionTicks && LastIndexOf(progress) is { } last)
                 index = Math.Min(index, Math.Max(last, state.Log.Base.Index) + 1);
         }
         return index;

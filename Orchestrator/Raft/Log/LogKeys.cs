@@ -16,13 +16,13 @@ public sealed class LogKeys
 
     private readonly string _path;
     private readonly ILogDisk _disk;
-    private readonly DiskSeal _seal;
+    private readonly DiskEncryption _encryption;
     private volatile LogKey[] _keys;
 
-    private LogKeys(string path, ILogDisk disk, Action<Span<byte>> random, DiskSeal seal, LogKey[] keys)
+    private LogKeys(string path, ILogDisk disk, Action<Span<byte>> random, DiskEncryption encryption, LogKey[] keys)
     {
         _path = path;
-        _seal = seal;
+        _encryption = encryption;
         _disk = disk;
         Random = random;
         _keys = keys;
@@ -42,17 +42,17 @@ public sealed class LogKeys
     /// <param name="mayCreate">true if nothing in the directory is encrypted yet, so a new key file is safe</param>
     /// <exception cref="LogException">the key file is damaged, or is missing and must not be created</exception>
     public static LogKeys Open(
-        string directory, ILogDisk disk, Action<Span<byte>> random, bool mayCreate, DiskSeal? seal = null)
+        string directory, ILogDisk disk, Action<Span<byte>> random, bool mayCreate, DiskEncryption? encryption = null)
     {
-        seal ??= DiskSeal.None;
+        encryption ??= DiskEncryption.None;
         var path = Path.Combine(directory, DataFiles.Keys);
         if (File.Exists(path))
-            return new LogKeys(path, disk, random, seal, Parse(Read(path, seal), path));
+            return new LogKeys(path, disk, random, encryption, Parse(Read(path, encryption), path));
         if (!mayCreate)
             throw new LogException(LogFailure.KeyMissing, $"the key file {path} is missing: the Raft log is encrypted "
                 + "and cannot be read without it. Nothing was changed. Put the file back if it was moved. "
                 + Corruption.Remedy);
-        var keys = new LogKeys(path, disk, random, seal, []);
+        var keys = new LogKeys(path, disk, random, encryption, []);
         keys.Save([LogKey.Create(random)]);
         return keys;
     }
@@ -84,15 +84,15 @@ public sealed class LogKeys
 
     private void Save(LogKey[] keys)
     {
-        _seal.Write(Format(keys), stored => AtomicFile.Write(_disk, _path, stored));
+        _encryption.Write(Format(keys), stored => AtomicFile.Write(_disk, _path, stored));
         _keys = keys;
     }
 
-    private static byte[] Read(string path, DiskSeal seal)
+    private static byte[] Read(string path, DiskEncryption encryption)
     {
         try
         {
-            return seal.Read(path, AtomicFile.Read);
+            return encryption.Read(path, AtomicFile.Read);
         }
         catch (InvalidDataException e)
         {

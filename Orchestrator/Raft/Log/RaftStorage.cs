@@ -50,7 +50,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
         new StorageOpener(options, disk, random).Run(logger);
 
     /// <summary>Creates a directory whose log starts after the snapshot, for a restore or a new group.</summary>
-    /// <param name="options">the directory must be missing or empty; <see cref="RaftStorageOptions.IfNew"/> gives the
+    /// <param name="options">the directory must be missing or empty; <see cref="RaftStorageOptions.InitialMember"/> gives the
     /// member's identity</param>
     /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
     internal static void Create(
@@ -78,7 +78,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     internal ulong WriteSnapshot(LogPosition position, StreamedContent content)
     {
         context.Snapshots.Write(position, content);
-        return context.Snapshots.Removable;
+        return context.Snapshots.CompactIndex;
     }
 
     /// <summary>Reads a snapshot chunk to send to a peer; null if the snapshot no longer exists.</summary>
@@ -94,7 +94,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     public void RemoveThrough(ulong index)
     {
         BeginWrite();
-        context.Log.RemoveThrough(Math.Min(index, context.Snapshots.Removable));
+        context.Log.RemoveThrough(Math.Min(index, context.Snapshots.CompactIndex));
         DropUnusedKeys();
         _failed = false;
     }

@@ -12,10 +12,10 @@ internal sealed record RaftStorageOptions
     public required string Node { get; init; }
 
     /// <summary>The member's identity for a new directory; otherwise ignored.</summary>
-    public required NewMember IfNew { get; init; }
+    public required NewMember InitialMember { get; init; }
 
     /// <summary>Encrypts the key file while autolock is on.</summary>
-    public DiskSeal? Seal { get; init; }
+    public DiskEncryption? Encryption { get; init; }
 
     /// <summary>A new segment begins when the last one has this many bytes.</summary>
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;

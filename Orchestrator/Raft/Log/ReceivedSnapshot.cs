@@ -5,7 +5,7 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>A snapshot that is arriving from the leader, collected beside the log until it is rewritten as a
 /// <see cref="SnapshotFile"/>. Damaged chunks are truncated and received again.</summary>
-/// <remarks>Layout: a <see cref="SealedHeader"/> with its index, then <see cref="ReceivedChunk"/>s in order.</remarks>
+/// <remarks>Layout: a <see cref="EncryptedHeader"/> with its index, then <see cref="ReceivedChunk"/>s in order.</remarks>
 public sealed class ReceivedSnapshot : IDisposable
 {
     private readonly LogEnv _env;
@@ -13,12 +13,12 @@ public sealed class ReceivedSnapshot : IDisposable
     private readonly RecordCipher _cipher;
     private long _end;
 
-    private ReceivedSnapshot(LogEnv env, DiskFile file, SealedHeader header)
+    private ReceivedSnapshot(LogEnv env, DiskFile file, EncryptedHeader header)
     {
         _env = env;
         _file = file;
         _cipher = RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
-        _end = SealedHeader.Size;
+        _end = EncryptedHeader.Size;
         KeyId = header.KeyId;
     }
 
@@ -37,7 +37,7 @@ public sealed class ReceivedSnapshot : IDisposable
     {
         var path = DataFiles.Receive(env.Directory, chunk.Position.Index);
         env.Disk.Delete(path);
-        var header = SealedHeader.Create(FileHeader.Received, chunk.Position.Index, env.Keys);
+        var header = EncryptedHeader.Create(FileHeader.Received, chunk.Position.Index, env.Keys);
         var received = new ReceivedSnapshot(env, env.Disk.Create(path), header)
         {
             Position = chunk.Position, Total = chunk.Total,
@@ -101,11 +101,11 @@ public sealed class ReceivedSnapshot : IDisposable
     private static ReceivedSnapshot? Reopen(LogEnv env, ulong index)
     {
         using var window = new FileWindow(DataFiles.Receive(env.Directory, index));
-        var header = SealedHeader.Read(window.Peek(0, SealedHeader.Size), FileHeader.Received, window.Path);
+        var header = EncryptedHeader.Read(window.Peek(0, EncryptedHeader.Size), FileHeader.Received, window.Path);
         if (header?.Number != index || env.Keys.Lacks(header.KeyId))
             return null;
         using var cipher = new RecordCipher(header.Cipher(env.Keys, window.Path));
-        var (at, length) = ((long)SealedHeader.Size, 0L);
+        var (at, length) = ((long)EncryptedHeader.Size, 0L);
         if (!ReceivedChunk.TryRead(window, ref at, cipher, out var next))
             return null;
         // Keep the intact chunks that continue the first one without a gap, and truncate the rest.
@@ -129,7 +129,7 @@ public sealed class ReceivedSnapshot : IDisposable
     {
         var (content, filled) = (new byte[Total], 0);
         using var window = new FileWindow(_file.Path);
-        for (var at = (long)SealedHeader.Size; ReceivedChunk.TryRead(window, ref at, _cipher, out var next);)
+        for (var at = (long)EncryptedHeader.Size; ReceivedChunk.TryRead(window, ref at, _cipher, out var next);)
         {
             next.Bytes.CopyTo(content, filled);
             filled += next.Bytes.Length;

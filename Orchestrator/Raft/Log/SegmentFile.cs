@@ -2,7 +2,7 @@ namespace Orchestrator.Raft.Log;
 
 internal sealed class SegmentFile : IDisposable
 {
-    private SegmentFile(FileWindow window, SealedHeader header, RecordCipher cipher)
+    private SegmentFile(FileWindow window, EncryptedHeader header, RecordCipher cipher)
     {
         Window = window;
         Header = header;
@@ -11,7 +11,7 @@ internal sealed class SegmentFile : IDisposable
 
     public FileWindow Window { get; }
 
-    public SealedHeader Header { get; }
+    public EncryptedHeader Header { get; }
 
     public RecordCipher Cipher { get; }
 

@@ -12,32 +12,32 @@ internal static class SegmentHeader
     private const uint EndMark = 0x7B7B7B7B;
 
     /// <summary>Null if the header is damaged or belongs to another segment. Key id 0 means format 1.</summary>
-    public static SealedHeader? Read(FileWindow window, ulong firstIndex)
+    public static EncryptedHeader? Read(FileWindow window, ulong firstIndex)
     {
-        var bytes = window.Peek(0, SealedHeader.Size);
+        var bytes = window.Peek(0, EncryptedHeader.Size);
         var header = FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == 1
             ? ReadFirstFormat(bytes)
-            : SealedHeader.Read(bytes, FileHeader.Segment, window.Path);
+            : EncryptedHeader.Read(bytes, FileHeader.Segment, window.Path);
         return header?.Number == firstIndex ? header : null;
     }
 
     /// <summary>Whether a crash interrupted the header write. Such a segment never had a record.</summary>
     public static bool IsTorn(FileWindow window)
     {
-        var bytes = window.Peek(0, SealedHeader.Size);
+        var bytes = window.Peek(0, EncryptedHeader.Size);
         if (FileHeader.ReadVersion(bytes, FileHeader.Segment, window.Path) == 1)
             return bytes.Length < FirstFormatSize;
         // The file's length may reach the disk before its bytes do. A complete header never ends with a zero.
-        return window.Length < SealedHeader.Size || (window.Length == SealedHeader.Size && bytes[^1] == 0);
+        return window.Length < EncryptedHeader.Size || (window.Length == EncryptedHeader.Size && bytes[^1] == 0);
     }
 
-    private static SealedHeader? ReadFirstFormat(ReadOnlySpan<byte> bytes)
+    private static EncryptedHeader? ReadFirstFormat(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < FirstFormatSize
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[CheckedSize..]) != Crc32C.Of(bytes[..CheckedSize])
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes[(CheckedSize + sizeof(uint))..]) != EndMark)
             return null;
         var first = BinaryPrimitives.ReadUInt64LittleEndian(bytes[FileHeader.Size..]);
-        return new SealedHeader(first, KeyId: 0, bytes[..FirstFormatSize].ToArray());
+        return new EncryptedHeader(first, KeyId: 0, bytes[..FirstFormatSize].ToArray());
     }
 }

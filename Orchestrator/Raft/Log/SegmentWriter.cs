@@ -28,7 +28,7 @@ internal sealed class SegmentWriter : IDisposable
     public static SegmentWriter Create(LogEnv env, ulong first)
     {
         var path = DataFiles.Segment(env.Directory, first);
-        var header = SealedHeader.Create(FileHeader.Segment, first, env.Keys);
+        var header = EncryptedHeader.Create(FileHeader.Segment, first, env.Keys);
         var writer = ForFile(env, env.Disk.Create(path), header);
         env.Disk.Write(writer._file, 0, header.Bytes.Span);
         env.Disk.Flush(writer._file);
@@ -71,7 +71,7 @@ internal sealed class SegmentWriter : IDisposable
         _file.Dispose();
     }
 
-    private static SegmentWriter ForFile(LogEnv env, DiskFile file, SealedHeader header)
+    private static SegmentWriter ForFile(LogEnv env, DiskFile file, EncryptedHeader header)
     {
         var cipher = header.KeyId == 0
             ? new RecordCipher(null)

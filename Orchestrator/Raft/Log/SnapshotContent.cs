@@ -8,7 +8,7 @@ namespace Orchestrator.Raft.Log;
 /// <summary>A snapshot as it is sent between members: a 64-byte header, the membership and the state.</summary>
 /// <remarks>
 /// File header, index u64, term u64, state length u64, membership length u32, CRC-32C of the membership, CRC-32C of the
-/// state, 8 zero bytes, CRC-32C of the preceding 60 bytes. On disk it is stored in a <see cref="SealedFile"/>. Format 1
+/// state, 8 zero bytes, CRC-32C of the preceding 60 bytes. On disk it is stored in a <see cref="EncryptedFile"/>. Format 1
 /// is unencrypted and has no membership. Its 48-byte header: file header, index, term, state length, CRC-32C of the
 /// state, CRC-32C of the header.
 /// </remarks>
@@ -64,7 +64,7 @@ internal static class SnapshotContent
     }
 
     /// <summary>Reads only the snapshot's membership; null if it is damaged.</summary>
-    public static Membership? ReadMembership(SealedReader reader)
+    public static Membership? ReadMembership(DecryptingReader reader)
     {
         var header = new byte[HeaderSize];
         if (reader.Length < HeaderSize || !reader.TryRead(0, header))

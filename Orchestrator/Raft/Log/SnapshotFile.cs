@@ -20,16 +20,16 @@ internal static class SnapshotFile
     /// <summary>Returns when it is durable.</summary>
     public static void Write(LogEnv env, ulong index, StreamedContent content) =>
         AtomicFile.Write(env.Disk, DataFiles.Snapshot(env.Directory, index),
-            file => SealedFile.Seal(FileHeader.Snapshot, content, env.Keys, file));
+            file => EncryptedFile.Encrypt(FileHeader.Snapshot, content, env.Keys, file));
 
     /// <summary>Opens the snapshot for reading in chunks; null if it is damaged.</summary>
-    public static SealedReader? OpenContent(LogEnv env, string path)
+    public static DecryptingReader? OpenContent(LogEnv env, string path)
     {
         var window = new FileWindow(path);
-        SealedReader? reader = null;
+        DecryptingReader? reader = null;
         try
         {
-            return reader = SealedReader.Open(window, FileHeader.Snapshot, env.Keys);
+            return reader = DecryptingReader.Open(window, FileHeader.Snapshot, env.Keys);
         }
         finally
         {
@@ -48,7 +48,7 @@ internal static class SnapshotFile
     public static ulong KeyId(string path)
     {
         using var window = new FileWindow(path);
-        return SealedHeader.Read(window.Peek(0, SealedHeader.Size), FileHeader.Snapshot, path)?.KeyId ?? 0;
+        return EncryptedHeader.Read(window.Peek(0, EncryptedHeader.Size), FileHeader.Snapshot, path)?.KeyId ?? 0;
     }
 
     private static byte[]? Content(LogEnv env, string path)

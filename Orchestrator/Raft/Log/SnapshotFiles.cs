@@ -17,7 +17,7 @@ public sealed partial class SnapshotFiles(LogEnv env)
     public ulong Newest => Volatile.Read(ref _newest);
 
     /// <summary>The last log index that recovery does not need: the older snapshot's index, or 0.</summary>
-    public ulong Removable => Indexes() is [.., var older, _] ? older : 0;
+    public ulong CompactIndex => Indexes() is [.., var older, _] ? older : 0;
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
     /// <param name="initial">the membership for format 1 files; snapshots of other Raft groups are ignored</param>

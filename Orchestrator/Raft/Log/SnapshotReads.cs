@@ -70,7 +70,7 @@ internal sealed class SnapshotReads(LogEnv env) : IDisposable
     private static LogException Damaged(string path) => new(LogFailure.Corrupt, $"the snapshot {path} cannot be read: "
         + "it was corrupted on disk. It is not sent to other managers. Check the disk.");
 
-    private sealed record OpenSnapshot(ulong Index, SealedReader Reader, Membership Membership);
+    private sealed record OpenSnapshot(ulong Index, DecryptingReader Reader, Membership Membership);
 }
 
 /// <param name="Total">bytes of the whole snapshot</param>

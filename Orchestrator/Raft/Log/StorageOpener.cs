@@ -25,7 +25,7 @@ internal sealed class StorageOpener
 
     private StoredMember NewMember => new()
     {
-        Id = _options.IfNew.Id, Node = _options.Node, Initial = _options.IfNew.Initial,
+        Id = _options.InitialMember.Id, Node = _options.Node, Initial = _options.InitialMember.Initial,
     };
 
     public OpenedStorage Run(ILogger logger)
@@ -103,7 +103,7 @@ internal sealed class StorageOpener
         if (loaded is { } known && known.Member.Node != _options.Node)
             throw new LogException(LogFailure.WrongMember, $"data directory {_directory} belongs to member "
                 + $"{known.Member.Node}, but this member is {_options.Node}. Give each member its own directory.");
-        Invariant.Require(loaded is not { IsFirstFormat: true } || _options.IfNew.Initial.Members is [{ Votes: true }],
+        Invariant.Require(loaded is not { IsFirstFormat: true } || _options.InitialMember.Initial.Members is [{ IsVoter: true }],
             "format 1 is a single manager's");
         return loaded;
     }
@@ -112,7 +112,7 @@ internal sealed class StorageOpener
     {
         Directory = _directory,
         Disk = _disk,
-        Keys = LogKeys.Open(_directory, _disk, _random, mayCreateKeys, _options.Seal),
+        Keys = LogKeys.Open(_directory, _disk, _random, mayCreateKeys, _options.Encryption),
         Logger = logger,
         SegmentBytes = _options.SegmentBytes,
         ReserveBytes = _options.ReserveBytes,

@@ -50,16 +50,16 @@ internal static class PeerCodec
             Message.TimeoutNow => frame with { Kind = PeerFrameKind.TimeoutNow },
             Message.Forward forward => frame with
             {
-                Kind = PeerFrameKind.Forward, Bytes = forward.Command, Ticket = forward.Ticket,
+                Kind = PeerFrameKind.Forward, Bytes = forward.Command, RequestId = forward.RequestId,
             },
-            Message.ForwardRefused refused => frame with
+            Message.ForwardRejected rejected => frame with
             {
-                Kind = PeerFrameKind.ForwardRefused, Ticket = refused.Ticket, Reason = (int)refused.Reason,
+                Kind = PeerFrameKind.ForwardRejected, RequestId = rejected.RequestId, Reason = (int)rejected.Reason,
             },
-            Message.ReadIndex read => frame with { Kind = PeerFrameKind.ReadIndex, Ticket = read.Ticket },
+            Message.ReadIndex read => frame with { Kind = PeerFrameKind.ReadIndex, RequestId = read.RequestId },
             Message.ReadIndexReply reply => frame with
             {
-                Kind = PeerFrameKind.ReadIndexReply, Ticket = reply.Ticket, Index = reply.Index,
+                Kind = PeerFrameKind.ReadIndexReply, RequestId = reply.RequestId, Index = reply.Index,
             },
             _ => throw new UnreachableException(),
         };
@@ -88,10 +88,10 @@ internal static class PeerCodec
             PeerFrameKind.SnapshotReply => new Message.SnapshotReply(
                 from, to, term, position, AtLeastZero(frame.Offset), frame.Flag),
             PeerFrameKind.TimeoutNow => new Message.TimeoutNow(from, to, term),
-            PeerFrameKind.Forward => new Message.Forward(from, to, term, frame.Bytes) { Ticket = frame.Ticket },
-            PeerFrameKind.ForwardRefused => new Message.ForwardRefused(from, to, term, frame.Ticket, ReasonOf(frame)),
-            PeerFrameKind.ReadIndex => new Message.ReadIndex(from, to, term, frame.Ticket),
-            PeerFrameKind.ReadIndexReply => new Message.ReadIndexReply(from, to, term, frame.Ticket, frame.Index),
+            PeerFrameKind.Forward => new Message.Forward(from, to, term, frame.Bytes) { RequestId = frame.RequestId },
+            PeerFrameKind.ForwardRejected => new Message.ForwardRejected(from, to, term, frame.RequestId, ReasonOf(frame)),
+            PeerFrameKind.ReadIndex => new Message.ReadIndex(from, to, term, frame.RequestId),
+            PeerFrameKind.ReadIndexReply => new Message.ReadIndexReply(from, to, term, frame.RequestId, frame.Index),
             _ => null,
         };
     }

@@ -27,17 +27,17 @@ public static partial class PeerEndpoint
             StreamingBody.Allow(context);
             var hello = await ReadHelloAsync(context);
             if (receiver is null)
-                throw new PeerRefusedException(503, "this manager is not ready yet");
+                throw new PeerRejectedException(503, "this manager is not ready yet");
             var peer = receiver.Check(hello, ClusterCall.PeerOf(context));
             await context.Response.StartAsync(ct);
             await context.Response.Body.FlushAsync(ct);
             await receiver.ReadAsync(context.Request.Body, hello, peer, ct);
         }
-        catch (Exception e) when (e is PeerRefusedException or InvalidDataException)
+        catch (Exception e) when (e is PeerRejectedException or InvalidDataException)
         {
             LogRefused(logger, context.Connection.RemoteIpAddress?.ToString() ?? "?", e.Message);
-            var status = (e as PeerRefusedException)?.Status ?? StatusCodes.Status400BadRequest;
-            await ClusterCall.RefuseAsync(context, status, e.Message);
+            var status = (e as PeerRejectedException)?.Status ?? StatusCodes.Status400BadRequest;
+            await ClusterCall.RejectAsync(context, status, e.Message);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

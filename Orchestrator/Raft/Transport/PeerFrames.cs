@@ -48,7 +48,7 @@ public sealed record PeerFrame
 
     [Key(5)] public ulong ReadRound { get; init; } // ReadIndex: matches an append with its reply
 
-    [Key(6)] public ulong Ticket { get; init; } // a request ID that the reply echoes
+    [Key(6)] public ulong RequestId { get; init; } // a request ID that the reply echoes
 
     /// <summary>Granted, accepted or installed. In a vote request: part of a leadership transfer.</summary>
     [Key(7)] public bool Flag { get; init; }
@@ -99,7 +99,7 @@ public enum PeerFrameKind
     SnapshotReply = 8,
     TimeoutNow = 9,
     Forward = 10,
-    ForwardRefused = 11,
+    ForwardRejected = 11,
     ReadIndex = 12,
     ReadIndexReply = 13,
 }

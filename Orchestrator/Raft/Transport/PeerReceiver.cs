@@ -18,21 +18,21 @@ public sealed class PeerReceiver(
     /// <summary>Whether a node with a manager's certificate is still a manager.</summary>
     public Func<PeerIdentity, bool> IsManager { private get; init; } = static _ => true;
 
-    /// <exception cref="PeerRefusedException">the stream is rejected</exception>
+    /// <exception cref="PeerRejectedException">the stream is rejected</exception>
     public PeerIdentity Check(PeerHello hello, PeerIdentity? peer)
     {
         var status = self();
         if (peer is not { IsManager: true })
-            throw new PeerRefusedException(403,
+            throw new PeerRejectedException(403,
                 "only managers can participate in the Raft group: connect with a manager's certificate");
         if (hello.Protocol != PeerHello.CurrentProtocol)
-            throw new PeerRefusedException(400, $"this manager uses version {PeerHello.CurrentProtocol} of the manager "
+            throw new PeerRejectedException(400, $"this manager uses version {PeerHello.CurrentProtocol} of the manager "
                 + $"protocol, not {hello.Protocol}: run the same version of swarmnet on all managers");
         if (hello.Incarnation != status.Membership.Incarnation)
-            throw new PeerRefusedException(410, "this member belongs to another incarnation of the cluster, from "
+            throw new PeerRejectedException(410, "this member belongs to another incarnation of the cluster, from "
                 + "before a forced recovery: the node must leave the cluster and join again");
         if (hello.To != status.Self.Value)
-            throw new PeerRefusedException(421, $"this is member {status.Self}, not {new MemberId(hello.To)}: "
+            throw new PeerRejectedException(421, $"this is member {status.Self}, not {new MemberId(hello.To)}: "
                 + "another manager had this address before");
         CheckMember(new MemberId(hello.From), peer, status);
         AddressAnnounced(new MemberId(hello.From), hello.Address);
@@ -40,7 +40,7 @@ public sealed class PeerReceiver(
     }
 
     /// <exception cref="InvalidDataException">a frame is invalid</exception>
-    /// <exception cref="PeerRefusedException">the sender was removed meanwhile</exception>
+    /// <exception cref="PeerRejectedException">the sender was removed meanwhile</exception>
     public async Task ReadAsync(Stream stream, PeerHello hello, PeerIdentity peer, CancellationToken ct)
     {
         var (from, to) = (new MemberId(hello.From), new MemberId(hello.To));
@@ -61,7 +61,7 @@ public sealed class PeerReceiver(
         // An unknown member may be new: its membership entry may not have arrived yet.
         var known = status.Membership.Find(from) ?? status.Committed.Find(from);
         if (known is not null && known.Node != peer.NodeId.Value)
-            throw new PeerRefusedException(403,
+            throw new PeerRejectedException(403,
                 $"member {from} is node {known.Node}, but the certificate belongs to node {peer.NodeId}");
     }
 
@@ -69,10 +69,10 @@ public sealed class PeerReceiver(
     private void RejectIfRemoved(MemberId from, PeerIdentity peer, MemberStatus status)
     {
         if (status.Removed.Contains(from))
-            throw new PeerRefusedException(410,
+            throw new PeerRejectedException(410,
                 $"member {from} was removed from the Raft group: this host must leave the cluster and join again");
         if (!IsManager(peer))
-            throw new PeerRefusedException(403, $"node {peer.NodeId} has a manager certificate but is not a manager: "
+            throw new PeerRejectedException(403, $"node {peer.NodeId} has a manager certificate but is not a manager: "
                 + "its certificate is being renewed, or the node was removed from the cluster");
     }
 }

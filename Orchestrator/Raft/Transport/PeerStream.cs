@@ -25,7 +25,7 @@ internal sealed class PeerStream : IDisposable
     /// <summary>Sends queued messages until the peer ends the stream.</summary>
     /// <param name="watchdog">notified when the request body has ended</param>
     /// <param name="opened">called when the peer has accepted the stream</param>
-    /// <exception cref="PeerRefusedException">the peer rejected the stream</exception>
+    /// <exception cref="PeerRejectedException">the peer rejected the stream</exception>
     /// <exception cref="HttpRequestException">the connection failed or broke</exception>
     /// <exception cref="IOException">the connection broke</exception>
     public async Task RunAsync(
@@ -81,10 +81,10 @@ internal sealed class PeerStream : IDisposable
                 return response;
             using (response)
             {
-                var refusal = new PeerRefusedException(
-                    (int)response.StatusCode, await RefusalText.ReadAsync(response, timeout.Token));
+                var rejection = new PeerRejectedException(
+                    (int)response.StatusCode, await ErrorBody.ReadAsync(response, timeout.Token));
                 await endBody(); // disposing the response first could hang the HTTP/2 client
-                throw refusal;
+                throw rejection;
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
@@ -109,7 +109,7 @@ internal sealed class PeerStream : IDisposable
     }
 }
 
-internal sealed class PeerRefusedException(int status, string message) : Exception(message)
+internal sealed class PeerRejectedException(int status, string message) : Exception(message)
 {
     public int Status { get; } = status;
 }

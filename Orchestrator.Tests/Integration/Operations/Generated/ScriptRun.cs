@@ -109,7 +109,7 @@ internal sealed class ScriptRun(World world)
         if (lists.ExitCode != 0)
             return $"host{Hosts.First}";
         var unhealthy = Site.Lines(lists.Output).FirstOrDefault(line =>
-            !Regex.IsMatch(line, @" Ready( Leader| Reachable)?$| job | (\d+)/\1\b|^shop_migrate "));
+            !Regex.IsMatch(line, @" Ready(?: Leader| Reachable)?$| job | (\d+)/\1\b|^shop_migrate "));
         if (unhealthy is not null)
             return unhealthy.Split(' ')[0];
         foreach (var (site, service) in Visitors.Sites.Zip(["shop_web", "shop_db", "tool", "edge"]))

@@ -25,7 +25,7 @@ internal sealed class CoreGroup
             Members =
             [
                 .. Enumerable.Range(1, voters)
-                    .Select(id => new Member(new MemberId((ulong)id), $"node-{id}", $"host-{id}", Votes: true)),
+                    .Select(id => new Member(new MemberId((ulong)id), $"node-{id}", $"host-{id}", IsVoter: true)),
             ],
         };
         foreach (var member in membership.Members)

@@ -24,7 +24,7 @@ internal sealed class CoreMember
     public List<string> State { get; private set; } = [];
     public List<LogEntry> Applied { get; } = [];
     public List<ReadReady> Reads { get; } = [];
-    public List<RefusedForward> Refused { get; } = [];
+    public List<RejectedForward> Refused { get; } = [];
     public Flush? Pending { get; private set; }
     public bool CanReadSnapshots { get; set; } = true;
 
@@ -99,10 +99,10 @@ internal sealed class CoreMember
     {
         Reads.AddRange(ready.Reads);
         foreach (var read in ready.Reads)
-            _trace(read.Index == 0 ? $"{Id} refuses read {read.Ticket}" : $"{Id} may answer read {read.Ticket} at {read.Index}");
-        Refused.AddRange(ready.Refused);
-        foreach (var refused in ready.Refused)
-            _trace($"{Id} hears that command {refused.Ticket} was refused: {refused.Reason}");
+            _trace(read.Index == 0 ? $"{Id} refuses read {read.RequestId}" : $"{Id} may answer read {read.RequestId} at {read.Index}");
+        Refused.AddRange(ready.Rejected);
+        foreach (var refused in ready.Rejected)
+            _trace($"{Id} hears that command {refused.RequestId} was refused: {refused.Reason}");
         foreach (var read in ready.SnapshotReads)
             Answer(read);
         if (ready.WantsSnapshot)

@@ -18,7 +18,7 @@ internal static class CoreTrace
 
     public static string Describe(Membership membership)
     {
-        var members = membership.Members.Select(member => member.Id + (member.Votes ? "" : "(learner)"));
+        var members = membership.Members.Select(member => member.Id + (member.IsVoter ? "" : "(learner)"));
         var removed = membership.Removed.IsEmpty ? "" : " without " + string.Join(',', membership.Removed);
         return $"members {string.Join(',', members)}{removed}";
     }
@@ -51,10 +51,10 @@ internal static class CoreTrace
         Message.SnapshotReply reply => $"snapshot {Describe(reply.Position)} "
             + (reply.Installed ? "is in place" : $"wanted from byte {reply.Next}"),
         Message.TimeoutNow => "TimeoutNow",
-        Message.Forward forward => $"Forward {forward.Ticket} {Encoding.UTF8.GetString(forward.Command.Span)}",
-        Message.ForwardRefused refused => $"refuses {refused.Ticket}: {refused.Reason}",
-        Message.ReadIndex read => $"ReadIndex {read.Ticket}?",
-        Message.ReadIndexReply reply => $"ReadIndex {reply.Ticket}: {reply.Index}",
+        Message.Forward forward => $"Forward {forward.RequestId} {Encoding.UTF8.GetString(forward.Command.Span)}",
+        Message.ForwardRejected refused => $"refuses {refused.RequestId}: {refused.Reason}",
+        Message.ReadIndex read => $"ReadIndex {read.RequestId}?",
+        Message.ReadIndexReply reply => $"ReadIndex {reply.RequestId}: {reply.Index}",
         _ => throw new UnreachableException(),
     };
 

@@ -34,7 +34,7 @@ internal sealed class One
     public static Membership Voters(params ulong[] ids) => new()
     {
         Incarnation = 7,
-        Members = [.. ids.Select(id => new Member(new MemberId(id), $"node-{id}", $"host-{id}", Votes: true))],
+        Members = [.. ids.Select(id => new Member(new MemberId(id), $"node-{id}", $"host-{id}", IsVoter: true))],
     };
 
     public static LogEntry Entry(ulong index, ulong term, string text = "x") =>

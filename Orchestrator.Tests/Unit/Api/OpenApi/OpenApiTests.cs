@@ -126,7 +126,7 @@ public sealed class OpenApiTests
     {
         _host.Context.WebUi = new("http://localhost/", () => null);
         _host.Context.Manager = _host.Context.Manager! with { Stats = new FixedStats() };
-        _host.Node.Facts = new HostFacts { Disk = new DiskFacts { Directory = "/data", Error = "gone" }, Engine = new EngineFacts() };
+        _host.Node.Facts = new HostDiagnostics { Disk = new DiskDiagnostics { Directory = "/data", Error = "gone" }, Engine = new EngineDiagnostics() };
         var node = ApiHost.SampleNode("node2", "web");
         var pushed = new PushedImage("pushed:1@" + PushedReference.DigestOf([]), 0, 1, new Platform());
         node = node with { CloneAddress = "10.0.0.9", Description = node.Description with { EngineLabels = StringMap.Empty.AddRange([pushed.ToLabel()]) } };
@@ -167,10 +167,10 @@ public sealed class OpenApiTests
         await CheckAsync("POST /swarmnet/v1/page/tokens", body: """{"LooksOnly":true}""");
         await CheckAsync("POST /service-hooks/create", "?service=web");
         await CheckAsync("POST /hooks/create", body: """{"Name":"web","Url":"https://receiver.invalid/in","Events":["*"]}""");
-        var hook = _host.State.Hooks.Values.Single();
+        var hook = _host.State.EventWebhooks.Values.Single();
         await _host.ApplyAsync(Change.Update(hook with
         {
-            Progress = hook.Progress with { Blocking = new HookDelivery { Event = "task.failed", Outcome = HookOutcome.Waiting, Attempts = 1 } },
+            Progress = hook.Progress with { Blocking = new WebhookDelivery { Event = "task.failed", Outcome = WebhookOutcome.Waiting, Attempts = 1 } },
         }));
     }
 

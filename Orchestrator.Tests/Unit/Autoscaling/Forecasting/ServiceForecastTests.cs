@@ -128,7 +128,7 @@ internal sealed class ServiceForecastTests
         }
 
         Assert.That(_plane.Now - start, Is.EqualTo(TimeSpan.FromSeconds(465)), "00:10, less 60 s and the margin");
-        Assert.That(_plane.State.Events.ToImage().Events.Single(one => one.Action == "scale").Attributes["message"],
+        Assert.That(_plane.State.Events.ToSerialized().Events.Single(one => one.Action == "scale").Attributes["message"],
             Does.Match(@"^scaled from 1 to 4: the forecast needs 10; .*limited by the maximum of 4; cpu forecast in use: "
                 + @"10 cores predicted \(daily model, error 0\.\d+ cores, naive error 0\.\d+ cores, start time 60s\)$"));
     }
@@ -148,7 +148,7 @@ internal sealed class ServiceForecastTests
     private ulong Decide(AutoscaleController controller, ServiceId id)
     {
         foreach (var part in controller.Decide(new(_plane.State, _plane.Now, _plane.Ids), id.Value).Parts)
-            Assert.That(_plane.Propose(part).Refusal, Is.Null);
+            Assert.That(_plane.Propose(part).Rejection, Is.Null);
         return _plane.State.ReplicasOf(_plane.State.Service(id)!);
     }
 }

@@ -241,14 +241,14 @@ internal sealed class HeldRequestTests
         using var socket = new ControlSocket(Path.Combine(directory, ProxyFiles.Socket(1)));
         using var life = new CancellationTokenSource();
         var serving = socket.RunAsync(_ => new ProxyReport { Instance = "proxy" }, time, life.Token);
-        await control.WatchDemandAsync(1, _ => Assert.Fail("an older proxy has no demand"), life.Token).WaitAsync(Eventually.Patience);
+        await control.WatchActivationsAsync(1, _ => Assert.Fail("an older proxy has no demand"), life.Token).WaitAsync(Eventually.Patience);
 
-        await using var feed = socket.Demand = new DemandFeed(held, time);
-        DemandWatch? previous = null;
+        await using var feed = socket.Activations = new ActivationFeed(held, time);
+        ActivationWatch? previous = null;
         for (var daemon = 0; daemon < 2; daemon++)
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            var watch = new DemandWatch(control, new FakeTimeProvider(), () => changed.TrySetResult());
+            var watch = new ActivationWatch(control, new FakeTimeProvider(), () => changed.TrySetResult());
             await watch.ConnectAsync([1], life.Token);
             await (previous?.WaitForEndAsync() ?? Task.CompletedTask).WaitAsync(Eventually.Patience);
             Assert.That(watch.IsUrgent, Is.False);
@@ -270,7 +270,7 @@ internal sealed class HeldRequestTests
         Eventually.True($"{count} held requests", () => rig.Server.Held.Count == count);
 
     private static Task<ImmutableArray<ServiceId>> DemandAsync(ProxyRig rig) =>
-        rig.Server.Held.NextDemandAsync(CancellationToken.None).WaitAsync(Eventually.Patience);
+        rig.Server.Held.NextActivationsAsync(CancellationToken.None).WaitAsync(Eventually.Patience);
 
     private static ServiceLoad? LoadOf(ProxyRig rig) =>
         rig.Server.Respond(new ProxyRequest { WantsLoad = true }).Load!.Services.SingleOrDefault();

@@ -83,7 +83,7 @@ public sealed class MembershipProperties
     /// <summary>Every quorum, as a bit mask of voters.</summary>
     private static IEnumerable<uint> QuorumsOf(Membership membership)
     {
-        var voters = membership.Members.Where(member => member.Votes).Aggregate(0u, (bits, member) => bits | Bit(member));
+        var voters = membership.Members.Where(member => member.IsVoter).Aggregate(0u, (bits, member) => bits | Bit(member));
         return Enumerable.Range(0, 1 << (MaxIds + 3)).Select(set => (uint)set)
             .Where(set => (set & ~voters) == 0 && BitOperations.PopCount(set) >= membership.Quorum());
     }
@@ -97,7 +97,7 @@ public sealed class MembershipProperties
         var steps = before.Members.SelectMany(member => new[]
         {
             before.Remove(member.Id),
-            member.Votes ? before.Demote(member.Id) : before.Promote(member.Id),
+            member.IsVoter ? before.Demote(member.Id) : before.Promote(member.Id),
         });
         if (before.Find(added) is null && !before.HasRemoved(added))
             steps = steps.Append(before.Add(added, "node", "host"));
@@ -117,7 +117,7 @@ public sealed class MembershipProperties
         for (var id = 1; id <= MaxIds; id++, shape /= 3)
         {
             if (shape % 3 > 0)
-                members.Add(new Member(new MemberId((ulong)id), "node", "host", Votes: shape % 3 == 2));
+                members.Add(new Member(new MemberId((ulong)id), "node", "host", IsVoter: shape % 3 == 2));
         }
         return new Membership { Incarnation = 7, Members = [.. members] };
     }

@@ -111,7 +111,7 @@ public sealed class DamageTests
     public void A_segment_whose_header_a_crash_cut_is_dropped([Values(0, 1, 16, 31, 63)] int length, [Values] bool hasFullLength)
     {
         using var bench = ThreeRecords();
-        var header = SealedHeader.Create(FileHeader.Segment, 4, bench.Home.Keys).Bytes;
+        var header = EncryptedHeader.Create(FileHeader.Segment, 4, bench.Home.Keys).Bytes;
         File.WriteAllBytes(bench.Segment(4), hasFullLength ? Zeroed(header.ToArray(), length, header.Length) : header[..length].ToArray());
         using (var log = bench.Open())
             log.Append([LogBench.Entry(4, "fourth")]);
@@ -123,7 +123,7 @@ public sealed class DamageTests
     public void A_torn_header_in_front_of_records_is_refused([Values(0, 16, 63)] int length)
     {
         using var bench = ThreeRecords();
-        LogBench.Change(bench.Segment(1), bytes => Zeroed(bytes, length, SealedHeader.Size));
+        LogBench.Change(bench.Segment(1), bytes => Zeroed(bytes, length, EncryptedHeader.Size));
         Assert.That(bench.Refusal().Message, Does.Contain("the segment header is damaged"));
     }
 
@@ -157,7 +157,7 @@ public sealed class DamageTests
         return bench;
     }
 
-    private static int Offset(int records) => SealedHeader.Size + (records * Record);
+    private static int Offset(int records) => EncryptedHeader.Size + (records * Record);
 
     private static byte[] Flipped(byte[] bytes, int at)
     {

@@ -130,7 +130,7 @@ public sealed class DurableLogTests
         bench.Write(["a"], [new string('b', 5000)]);
         using (var log = bench.Open())
             log.Append([LogBench.Entry(2, "c", term: 2)]);
-        var expected = SealedHeader.Size + RecordFormat.Size(LogBench.Entry(1, "a")) * 2;
+        var expected = EncryptedHeader.Size + RecordFormat.Size(LogBench.Entry(1, "a")) * 2;
         var behind = File.ReadAllBytes(bench.Segment(1))[expected..];
         Assert.That(behind, Is.EqualTo(new byte[bench.ReserveBytes]));
     }

@@ -51,7 +51,7 @@ public sealed class EncryptionTests
             bench.Append(1, 1, Secret);
             bench.Append(1, 1, Secret);
             var bytes = File.ReadAllBytes(DataFiles.Segment(_directory.Path, 1));
-            var record = bytes.AsSpan(SealedHeader.Size + RecordFormat.HeaderSize, RecordCipher.Overhead + Secret.Length);
+            var record = bytes.AsSpan(EncryptedHeader.Size + RecordFormat.HeaderSize, RecordCipher.Overhead + Secret.Length);
             Assert.That(seen.Add(Convert.ToHexString(record[..12])), "the nonce came twice");
             Assert.That(seen.Add(Convert.ToHexString(record[12..])), "the ciphertext came twice");
         }
@@ -65,7 +65,7 @@ public sealed class EncryptionTests
         var intact = File.ReadAllBytes(bench.Segment(1));
         foreach (var bit in new[] { RecordFormat.HeaderSize, RecordFormat.HeaderSize + 14, 8, 1 })
         {
-            File.WriteAllBytes(bench.Segment(1), Forged(intact, SealedHeader.Size, bit));
+            File.WriteAllBytes(bench.Segment(1), Forged(intact, EncryptedHeader.Size, bit));
             Assert.That(bench.Refusal().Message, Does.Contain("index 1").And.Contains("without the encryption key")
                 .Or.Contains("term").Or.Contains("kind"), $"byte {bit} of the record");
         }

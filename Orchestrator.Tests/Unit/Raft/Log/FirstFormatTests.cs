@@ -96,7 +96,7 @@ public sealed class FirstFormatTests
         Assert.That(() => StorageBench.Open(_options with { Node = "node-2" }),
             Throws.TypeOf<LogException>().With.Message.Contains("belongs to member node-1, but this member is node-2"));
         var nobody = new NewMember(new MemberId(7), new Membership { Incarnation = 1 });
-        Assert.That(() => StorageBench.Open(_options with { IfNew = nobody }), Throws.TypeOf<InvariantException>());
+        Assert.That(() => StorageBench.Open(_options with { InitialMember = nobody }), Throws.TypeOf<InvariantException>());
     }
 
     private static bool TryOpen(RaftStorageOptions options, CrashDisk disk)
@@ -113,5 +113,5 @@ public sealed class FirstFormatTests
     }
 
     private static RaftStorageOptions WithOtherId(RaftStorageOptions options) =>
-        options with { IfNew = new NewMember(new MemberId(99), StorageBench.Alone(99)) };
+        options with { InitialMember = new NewMember(new MemberId(99), StorageBench.Alone(99)) };
 }

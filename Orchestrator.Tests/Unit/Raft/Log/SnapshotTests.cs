@@ -113,17 +113,17 @@ public sealed class SnapshotTests
     public void Frames_that_are_swapped_or_missing_are_noticed()
     {
         using (var bench = StorageBench.Open(_options))
-            bench.WriteSnapshot(1, 1, StorageBench.Bytes(4 * SealedFile.FrameSize));
+            bench.WriteSnapshot(1, 1, StorageBench.Bytes(4 * EncryptedFile.FrameSize));
         var path = DataFiles.Snapshot(_options.Directory, 1);
         var intact = File.ReadAllBytes(path);
-        var frames = intact[SealedHeader.Size..].Chunk(SealedFile.StoredFrameSize).ToArray();
+        var frames = intact[EncryptedHeader.Size..].Chunk(EncryptedFile.StoredFrameSize).ToArray();
         byte[][][] forgeries =
         [
             [frames[1], frames[0], .. frames[2..]], [frames[0], frames[2], frames[2], .. frames[3..]], frames[..^1],
         ];
         foreach (var forged in forgeries)
         {
-            File.WriteAllBytes(path, [.. intact[..SealedHeader.Size], .. forged.SelectMany(frame => frame)]);
+            File.WriteAllBytes(path, [.. intact[..EncryptedHeader.Size], .. forged.SelectMany(frame => frame)]);
             Assert.That(() => StorageBench.Open(_options), Throws.TypeOf<LogException>());
         }
     }

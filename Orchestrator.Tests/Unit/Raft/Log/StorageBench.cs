@@ -33,7 +33,7 @@ internal sealed class StorageBench : IDisposable
     {
         Directory = directory,
         Node = Member.Node,
-        IfNew = new NewMember(Member.Id, Member.Initial),
+        InitialMember = new NewMember(Member.Id, Member.Initial),
     };
 
     public static StorageBench Open(RaftStorageOptions options, ILogDisk? disk = null) =>
@@ -42,7 +42,7 @@ internal sealed class StorageBench : IDisposable
     public static Membership Alone(ulong id) => new()
     {
         Incarnation = 42,
-        Members = [new Member(new MemberId(id), "node-1", "10.0.0.1:2377", Votes: true)],
+        Members = [new Member(new MemberId(id), "node-1", "10.0.0.1:2377", IsVoter: true)],
         Removed = [new MemberId(3)],
     };
 

@@ -30,8 +30,8 @@ public sealed class PeerCodecTests
         new Message.SnapshotChunk(From, To, 5, new LogPosition(100, 4), 3, 5, new byte[] { 4, 5 }) { Membership = Members },
         new Message.SnapshotReply(From, To, 5, new LogPosition(100, 4), 5, true),
         new Message.TimeoutNow(From, To, 5),
-        new Message.Forward(From, To, 5, new byte[] { 9, 8, 7 }) { Ticket = 12 },
-        new Message.ForwardRefused(From, To, 5, 12, ProposeResult.Overloaded),
+        new Message.Forward(From, To, 5, new byte[] { 9, 8, 7 }) { RequestId = 12 },
+        new Message.ForwardRejected(From, To, 5, 12, ProposeResult.Overloaded),
         new Message.ReadIndex(From, To, 5, 13),
         new Message.ReadIndexReply(From, To, 5, 13, 11),
     ];
@@ -84,8 +84,8 @@ public sealed class PeerCodecTests
     [Test]
     public void An_unknown_refusal_reason_is_read_as_NoLeader()
     {
-        var frame = new PeerFrame { Kind = PeerFrameKind.ForwardRefused, Reason = 99 };
-        Assert.That(((Message.ForwardRefused)PeerCodec.ToMessage(frame, From, To)!).Reason, Is.EqualTo(ProposeResult.NoLeader));
+        var frame = new PeerFrame { Kind = PeerFrameKind.ForwardRejected, Reason = 99 };
+        Assert.That(((Message.ForwardRejected)PeerCodec.ToMessage(frame, From, To)!).Reason, Is.EqualTo(ProposeResult.NoLeader));
     }
 
     /// <summary>Records compare arrays by reference, so the tests compare this serialized form.</summary>

@@ -63,7 +63,7 @@ internal sealed class PeerHost : IAsyncDisposable
 
     public string Address => $"127.0.0.1:{_port}";
 
-    public Member AsMember => new(Id, _identity.NodeId.Value, Address, Votes: true);
+    public Member AsMember => new(Id, _identity.NodeId.Value, Address, IsVoter: true);
 
     public async Task ListenAsync(int port = 0)
     {

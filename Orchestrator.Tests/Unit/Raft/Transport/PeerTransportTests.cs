@@ -46,7 +46,7 @@ public sealed class PeerTransportTests
         var append = await NextAsync<Message.Append>(ct);
         Assert.That(append.Entries[0].Payload.Span.SequenceEqual(large), Is.True);
         for (var i = 1UL; i <= 100; i++)
-            Assert.That((await NextAsync<Message.ReadIndex>(ct)).Ticket, Is.EqualTo(i));
+            Assert.That((await NextAsync<Message.ReadIndex>(ct)).RequestId, Is.EqualTo(i));
     }
 
     [Test]
@@ -261,7 +261,7 @@ public sealed class PeerTransportTests
         await _a.SendUntilReceivedAsync(_b, ct);
         _a.Follow();
         _a.Transport.Send(new Message.ReadIndex(_a.Id, _b.Id, 2, 9));
-        Assert.That((await NextAsync<Message.ReadIndex>(ct)).Ticket, Is.EqualTo(9));
+        Assert.That((await NextAsync<Message.ReadIndex>(ct)).RequestId, Is.EqualTo(9));
     }
 
     private async Task ExpectRefusalAsync(string text, CancellationToken ct)

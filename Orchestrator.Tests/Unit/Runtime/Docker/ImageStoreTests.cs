@@ -62,7 +62,7 @@ public sealed class ImageStoreTests
         using var transfer = new MemoryStream(ImageArchives.Transfer(Legacy("app:1", layer), 0));
         _inspectStatus = 500;
         await Assert.ThatAsync(() => store.ImportAsync(request, transfer, _ => true, default), Throws.InstanceOf<RuntimeException>());
-        await ReconcileAsync(store, PushedReference.InEngine(request.Image));
+        await ReconcileAsync(store, PushedReference.EngineNameOf(request.Image));
         Assert.That(store.Pushed.Select(image => (image.Reference, image.TaggedAt)), Is.EqualTo(new[] { (request.Image, 0L) }));
     }
 

@@ -9,7 +9,7 @@ public sealed class UnusedImagesTests
     private static readonly string Id = "sha256:" + new string('a', 64);
     private static readonly string Digest = "sha256:" + new string('d', 64);
     private static readonly string Pushed = "app:1@" + PushedReference.DigestOf([1]);
-    private static readonly string Version = PushedReference.InEngine(Pushed);
+    private static readonly string Version = PushedReference.EngineNameOf(Pushed);
 
     [Test]
     public void An_image_of_the_host_is_never_removed() => Assert.That(Removed([], [Listed("db:1")]), Is.Empty);

@@ -42,7 +42,7 @@ public sealed class ProcessLifeTests
         try
         {
             var store = new TaskFileStore(memory.Child("files"));
-            store.Apply(new TaskFileSet { Put = [new TaskFileContent { Id = new FileId("1"), Data = "#!/bin/sh\nexit 7\n"u8.ToArray() }] });
+            store.Apply(new SecretOrConfigSet { Put = [new SecretOrConfigContent { Id = new FileId("1"), Data = "#!/bin/sh\nexit 7\n"u8.ToArray() }] });
             var task = ProcessHost.Container(new ContainerSpec
             {
                 Image = "sh",
@@ -84,12 +84,12 @@ public sealed class ProcessLifeTests
         {
             File.SetUnixFileMode(memory, (UnixFileMode)0x1C9);
             var store = new TaskFileStore(memory);
-            store.Apply(new TaskFileSet
+            store.Apply(new SecretOrConfigSet
             {
                 Put =
                 [
-                    new TaskFileContent { Id = new FileId("1"), Data = "hunter2"u8.ToArray() },
-                    new TaskFileContent { Id = new FileId("2"), Data = "port=80"u8.ToArray() },
+                    new SecretOrConfigContent { Id = new FileId("1"), Data = "hunter2"u8.ToArray() },
+                    new SecretOrConfigContent { Id = new FileId("2"), Data = "port=80"u8.ToArray() },
                 ],
             });
             var task = ProcessHost.Container(new ContainerSpec

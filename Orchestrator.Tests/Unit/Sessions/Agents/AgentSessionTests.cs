@@ -103,7 +103,7 @@ internal sealed class AgentSessionTests
         await Eventually.TrueAsync(
             () => _rig.Runtime.Calls.Where(call => call.StartsWith("inspect ", StringComparison.Ordinal)).Distinct().Count() == tasks.Length,
             "all tasks have started");
-        await session.SendAsync(new StatusReceipt { Number = first.Number });
+        await session.SendAsync(new StatusAck { Number = first.Number });
 
         var newest = first.Updates.ToDictionary(update => update.TaskId, update => update.Status.State);
         var reports = 0;
@@ -113,7 +113,7 @@ internal sealed class AgentSessionTests
             reports++;
             foreach (var update in report.Updates)
                 newest[update.TaskId] = update.Status.State;
-            await session.SendAsync(new StatusReceipt { Number = report.Number });
+            await session.SendAsync(new StatusAck { Number = report.Number });
         }
         Assert.That(reports, Is.LessThanOrEqualTo(3), "fifty tasks with five states each");
     }
@@ -163,19 +163,19 @@ internal sealed class AgentSessionTests
         _rig.Network.IsQuick = false;
         var session = await ConnectAsync();
         Assert.That((await session.HearAsync<AgentHello>()).Description.Networking, Is.Not.Null);
-        await session.SendAsync(new NetworkSet { Complete = true, ResultsIn = 1, Self = 3 });
-        await session.SendAsync(new NetworkSet { AppliesTo = 1, ResultsIn = 2, Self = 3 });
+        await session.SendAsync(new NetworkUpdate { Complete = true, ResultsIn = 1, Self = 3 });
+        await session.SendAsync(new NetworkUpdate { AppliesTo = 1, ResultsIn = 2, Self = 3 });
         await Eventually.True("both are taken", () => _rig.Network.Taken.Count == 2);
         _rig.Network.Enforce();
-        Assert.That((await session.HearAsync<NetworkReceipt>()).Number, Is.EqualTo(2));
+        Assert.That((await session.HearAsync<NetworkAck>()).Number, Is.EqualTo(2));
     }
 
     [Test]
     public async Task An_out_of_sequence_network_set_makes_the_agent_reconnect()
     {
         var session = await ConnectAsync();
-        await session.SendAsync(new NetworkSet { AppliesTo = 1, ResultsIn = 2 });
-        await (await _manager.SessionAsync()).SendAsync(new NetworkSet { Complete = true, ResultsIn = 1 });
+        await session.SendAsync(new NetworkUpdate { AppliesTo = 1, ResultsIn = 2 });
+        await (await _manager.SessionAsync()).SendAsync(new NetworkUpdate { Complete = true, ResultsIn = 1 });
         await Eventually.True("the complete set is taken", () => _rig.Network.Taken.Count == 1);
         await session.Ended;
     }

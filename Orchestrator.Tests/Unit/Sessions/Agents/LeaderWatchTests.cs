@@ -52,7 +52,7 @@ internal sealed class LeaderWatchTests
         _relay.Freeze();
         _second.Settings = _first.Settings with { Term = Term + 1 }; // the agent refuses a leader of an earlier term
 
-        poll.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = _second.Address });
+        poll.Answer.SetResult(new LeaderInfo { Term = Term + 1, Address = _second.Address });
 
         await (await _second.SessionAsync()).HearAsync<AgentHello>();
         await _relay.AgentHungUp.WaitAsync(TimeSpan.FromSeconds(20));
@@ -65,7 +65,7 @@ internal sealed class LeaderWatchTests
         var session = await ConnectAsync();
         var poll = await NextPollAsync();
 
-        poll.Answer.SetResult(new LeaderNotice { Term = term, Address = _second.Address });
+        poll.Answer.SetResult(new LeaderInfo { Term = term, Address = _second.Address });
 
         await NextPollAsync();
         await session.SendAsync(Tests.Support.Builders.Assignments.Complete(1, Tests.Support.Builders.Assignments.Of()));
@@ -79,7 +79,7 @@ internal sealed class LeaderWatchTests
         var session = await ConnectAsync();
         var poll = await NextPollAsync();
 
-        poll.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = address });
+        poll.Answer.SetResult(new LeaderInfo { Term = Term + 1, Address = address });
 
         await NextPollAsync();
         Assert.That(session.Ended.IsCompleted, Is.False);
@@ -136,7 +136,7 @@ internal sealed class LeaderWatchTests
 
     private sealed record LeaderPoll(string Query)
     {
-        public TaskCompletionSource<LeaderNotice> Answer { get; } =
+        public TaskCompletionSource<LeaderInfo> Answer { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource GivenUp { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -165,7 +165,7 @@ internal sealed class RunningManager(HttpContext context)
         while (true)
         {
             var report = await HearAsync<AgentStatusReport>();
-            await SendAsync(new StatusReceipt { Number = report.Number });
+            await SendAsync(new StatusAck { Number = report.Number });
             var status = report.Updates.FirstOrDefault(update => update.TaskId == task)?.Status;
             if (status?.State == state)
                 return status;

@@ -58,7 +58,7 @@ internal sealed class AgentProcess
 
     public bool TrySay(AgentMessage message) => _sessions.TrySay(message);
 
-    public void Hear(StatusReceipt receipt) => _outbox.Acknowledge(receipt.Number);
+    public void Hear(StatusAck receipt) => _outbox.Acknowledge(receipt.Number);
 
     public void Hear(AssignmentSet set)
     {
@@ -129,7 +129,7 @@ internal sealed class AgentProcess
 
     private void Drop(string task)
     {
-        _tasks.GetValueOrDefault(task)?.Command(record => record with { Dropped = true });
+        _tasks.GetValueOrDefault(task)?.Command(record => record with { IsDeleted = true });
         _outbox.Remove(new TaskId(task));
     }
 
@@ -152,7 +152,7 @@ internal sealed class AgentProcess
     {
         var listed = Host.Runtime.List().ToDictionary(container => container.TaskId);
         foreach (var task in _tasks.Values)
-            if (task.View.Seen.DiffersFrom(listed.GetValueOrDefault(task.View.Task.TaskId)))
+            if (task.View.Observed.DiffersFrom(listed.GetValueOrDefault(task.View.Task.TaskId)))
                 task.Hint();
         foreach (var container in listed.Values.Where(container => _hasCompleteSet && !_tasks.ContainsKey(container.TaskId.Value)))
         {

@@ -11,7 +11,7 @@ internal sealed class AgentSessions
     private readonly SimulatedCluster _cluster;
     private readonly AgentProcess _agent;
     private readonly StatusOutbox _outbox;
-    private readonly ManagerRoster _roster;
+    private readonly ManagerList _roster;
     private readonly MemoryMonitor _memory = new(new FreeSpaceThreshold(Percent: 3, long.MaxValue));
     private Link? _link;
     private bool _hasSession;
@@ -22,7 +22,7 @@ internal sealed class AgentSessions
     public AgentSessions(SimulatedCluster cluster, AgentProcess agent, StatusOutbox outbox)
     {
         (_cluster, _agent, _outbox) = (cluster, agent, outbox);
-        _roster = new ManagerRoster([.. cluster.ManagerAddresses]);
+        _roster = new ManagerList([.. cluster.ManagerAddresses]);
         _roster.Update(agent.Host.Disk.Session);
         agent.After(TimeSpan.FromMilliseconds(cluster.Random.Next(500)), Connect);
         if (cluster.Usage.IsEnabled)

@@ -65,7 +65,7 @@ internal sealed class ControllerWork
     {
         if (applied is not { Accepted: true })
             _refused.Add(key);
-        if (applied?.Refusal is { Kind: not RefusalKind.Stale } refusal)
+        if (applied?.Rejection is { Kind: not RefusalKind.Stale } refusal)
             _cluster.Trace(() => $"a decision for {key} is refused: {refusal}");
         if (--_inFlight > 0)
             return;

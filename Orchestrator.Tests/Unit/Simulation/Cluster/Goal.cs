@@ -30,25 +30,25 @@ internal static class Goal
         // Users may request more than the cluster has. Such tasks stay pending, and their predecessors keep running.
         var waiting = wanted.Where(task => HasNoRoom(state, task)).ToArray();
         if (service.Spec.Mode.IsJob)
-            return service.Job!.Runs.Any(run => run.IsOpen && waiting.All(task => task.Run != run.Number))
+            return service.Job!.Runs.Any(run => run.IsActive && waiting.All(task => task.Run != run.Number))
                 ? $"{service.Id}: a run goes on"
                 : null;
         if (wanted is [{ Status.State: TaskState.Complete } oneShot] && Restarts.IsFinal(state, oneShot))
             return null;
-        var count = service.Spec.Mode.IsPerNode ? state.Nodes.Values.Count(node => node.IsSchedulable) : (int)state.ReplicasOf(service);
+        var count = service.Spec.Mode.IsGlobal ? state.Nodes.Values.Count(node => node.IsSchedulable) : (int)state.ReplicasOf(service);
         var places = wanted.Select(task => task.SlotKey).Distinct().Count();
         wanted = [.. wanted.Except(waiting)];
         if (places != count || wanted.DistinctBy(task => task.SlotKey).Count() != wanted.Length)
             return $"{service.Id} has {wanted.Length} tasks in {places} slots and is to have {count}";
         var upToDate = new UpToDate(state, service);
-        return wanted.Where(task => waiting.All(other => other.SlotKey != task.SlotKey)).Where(task => task.Status.State != TaskState.Running || !upToDate.Includes(task) || NodeFitness.IsDrained(state, task))
+        return wanted.Where(task => waiting.All(other => other.SlotKey != task.SlotKey)).Where(task => task.Status.State != TaskState.Running || !upToDate.Includes(task) || NodeEviction.IsDrained(state, task))
             .Select(task => $"{state.NameOf(task)}, {task.Id}, is {task.Status.State} on {task.NodeId} {task.Status.Error}")
             .FirstOrDefault();
     }
 
     public static bool HasNoRoom(StateSnapshot state, ServiceTask task) => task is { NodeId: null, Status.State: TaskState.Pending }
         && state.Nodes.Values.Where(node => node.IsSchedulable && (task.PinnedNode ?? node.Id) == node.Id && !HasDataElsewhere(state, task, node)).All(node =>
-            Host.Memory - state.UsageOf(node.Id).MemoryBytes < state.SpecOf(task).Template.Resources?.Reservations?.MemoryBytes);
+            Host.Memory - state.AllocatedOn(node.Id).MemoryBytes < state.SpecOf(task).Template.Resources?.Reservations?.MemoryBytes);
 
     private static bool HasDataElsewhere(StateSnapshot state, ServiceTask task, Node node) => state.Volumes.Values.Any(volume =>
         volume.NodeId != node.Id && VolumeMounts.Of(state, task).Any(mount => mount.Name == volume.Name)

@@ -32,7 +32,7 @@ internal sealed class Host
     public HostStorage? Storage { get; set; }
 
     public NodeDescription Description => Storage?.AddTo(BasicDescription) ?? (_cluster.HasGateway
-        ? BasicDescription with { Runtime = "docker", Abilities = HostStorage.AllAbilities, Networking = new() }
+        ? BasicDescription with { Runtime = "docker", Capabilities = HostStorage.AllAbilities, Networking = new() }
         : BasicDescription);
 
     private NodeDescription BasicDescription => new()
@@ -40,8 +40,8 @@ internal sealed class Host
         Hostname = Id.Value,
         Platform = new Platform { Os = "linux", Architecture = "x86_64" },
         Resources = new NodeResources { NanoCpus = 8_000_000_000, MemoryBytes = Memory },
-        Abilities = (_cluster.Usage.IsEnabled ? AgentAbilities.UsageReports : AgentAbilities.None)
-            | (_cluster.HasNamespaces ? AgentAbilities.Teams : AgentAbilities.None),
+        Capabilities = (_cluster.Usage.IsEnabled ? AgentCapabilities.UsageReports : AgentCapabilities.None)
+            | (_cluster.HasNamespaces ? AgentCapabilities.MultiTenancy : AgentCapabilities.None),
         Networking = _cluster.HasNamespaces ? new() : null,
     };
 

@@ -117,10 +117,10 @@ internal sealed class Manager
     {
         var core = _process.Core;
         if (_leader != (core.Leader, core.Term))
-            _proposals.ParkAll();
+            _proposals.RequeueAll();
         _leader = (core.Leader, core.Term);
         _proposals.Tick(_process.Ticks, core.Role == RaftRole.Leader);
-        _proposals.SendParked(core, _process.Ticks);
+        _proposals.SendRequeued(core, _process.Ticks);
         ScheduleCallbacks();
     }
 

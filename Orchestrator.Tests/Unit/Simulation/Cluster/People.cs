@@ -57,7 +57,7 @@ internal sealed class People(SimulatedCluster cluster) : IWorkload
     }
 
     /// <summary>Ids derive from the index of a manager's state, so a stale manager repeats one. Real ids are random.</summary>
-    private bool RevivesService(Change change) => change is { Value: Service, BasedOn: 0 }
+    private bool RevivesService(Change change) => change is { Value: Service, BaseVersion: 0 }
         && _usedIds.Contains(change.Key) && !cluster.Rules.State.Services.ContainsKey(change.Key);
 
     private ImmutableArray<Change> JoinAllHosts() =>

@@ -31,7 +31,7 @@ public sealed class ProblemSimulationTests
             .DistinctBy(task => task.Slot).Count() < state.ReplicasOf(service);
 
     private static bool IsFine(StateSnapshot state, ServiceTask task) => task.Status.IsServing
-        ? !NodeFitness.IsNodeLost(state, task)
+        ? !NodeEviction.IsNodeLost(state, task)
         : task.Status.State == TaskState.Complete && Restarts.IsFinal(state, task);
 
     private void Watch(SimulatedCluster cluster)

@@ -39,7 +39,7 @@ public sealed class QueueSimulationTests
                 SafetyViolation.Unless(violation is null, "queues keep their rules", () => violation!);
                 reclaimed += QueueInvariants.Reclaimed(before, after).Count();
             });
-            cluster.Goals.Add(() => cluster.Rules.State.UnplacedTasks.Where(task => task.Nomination is not null)
+            cluster.Goals.Add(() => cluster.Rules.State.UnscheduledTasks.Where(task => task.Nomination is not null)
                 .Select(task => $"{task.Id} still waits for its claim: {task.Status.Error}").FirstOrDefault());
             Submit(cluster, healedRounds: 0);
         }

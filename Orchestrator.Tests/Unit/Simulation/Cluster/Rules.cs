@@ -155,7 +155,7 @@ internal sealed class Rules(SimulatedCluster cluster)
             _moved.Add(now.Key);
         cluster.Trace(() => Show(now));
         if (now.NodeId is { } node)
-            Require(State.UsageOf(node).MemoryBytes <= Host.Memory, "no node is promised more than it has",
+            Require(State.AllocatedOn(node).MemoryBytes <= Host.Memory, "no node is promised more than it has",
                 () => $"{node} with {Show(now)}");
         if (old is null)
             return;

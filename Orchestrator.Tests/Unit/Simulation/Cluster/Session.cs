@@ -47,7 +47,7 @@ internal sealed class Session
         LookSoon();
     }
 
-    public void Confirm(ulong report) => _link.ToAgent(agent => agent.Hear(new StatusReceipt { Number = report }));
+    public void Confirm(ulong report) => _link.ToAgent(agent => agent.Hear(new StatusAck { Number = report }));
 
     public void LookSoon()
     {

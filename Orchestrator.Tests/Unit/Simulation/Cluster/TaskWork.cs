@@ -25,7 +25,7 @@ internal sealed class TaskWork
     {
         View = View with { Task = change(View.Task) };
         _agent.SaveSoon();
-        if (_call is Step.Prepare && (View.Task.Dropped || View.Task.Assignment.Desired >= TaskState.Shutdown))
+        if (_call is Step.Prepare && (View.Task.IsDeleted || View.Task.Assignment.Desired >= TaskState.Shutdown))
         {
             _call = null;
             View = TaskProgress.Invalidate(View);
@@ -54,7 +54,7 @@ internal sealed class TaskWork
     private void RunSteps()
     {
         while (_call is null)
-            switch (TaskStepper.Next(View.Task, View.Seen, _agent.Now))
+            switch (TaskStepper.Next(View.Task, View.Observed, _agent.Now))
             {
                 case Step.Forget:
                     _agent.Forget(View.Task.TaskId);
@@ -115,7 +115,7 @@ internal sealed class TaskWork
         View = next;
         if (ReferenceEquals(before, next.Task))
             return;
-        if (!ReferenceEquals(before.Status, next.Task.Status) && !next.Task.Dropped)
+        if (!ReferenceEquals(before.Status, next.Task.Status) && !next.Task.IsDeleted)
             _agent.Tell(next.Task.TaskId, next.Task.Status);
         _agent.SaveSoon();
     }

@@ -37,7 +37,7 @@ internal sealed class ApplyQueue
     public void Add(ReadReady read)
     {
         if (read.Index == 0)
-            _world.Users.Refused(_process, read.Ticket);
+            _world.Users.Refused(_process, read.RequestId);
         else
             _reads.Add(read);
         ServeReads();
@@ -87,7 +87,7 @@ internal sealed class ApplyQueue
             if (read.Index > Machine.Applied.Index)
                 continue;
             _reads.RemoveAt(i);
-            _world.Users.MayRead(_process, read.Ticket);
+            _world.Users.MayRead(_process, read.RequestId);
         }
     }
 }

@@ -22,7 +22,7 @@ internal static class ConvergenceChecker
 
     private static string? Missing(World world, MemberProcess leader, Member member)
     {
-        if (!member.Votes)
+        if (!member.IsVoter)
             return $"{member.Id} is still a learner";
         if (world.Find(member.Id)!.Process is not { } process)
             return $"{member.Id} is down and still a member";

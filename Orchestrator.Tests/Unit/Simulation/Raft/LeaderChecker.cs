@@ -86,7 +86,7 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
         var heard = 0;
         foreach (var member in process.Core.Membership.Members)
         {
-            if (!member.Votes)
+            if (!member.IsVoter)
                 continue;
             voters++;
             if (member.Id == process.Member.Id

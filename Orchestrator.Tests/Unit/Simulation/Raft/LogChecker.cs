@@ -101,7 +101,7 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
         var holders = 0;
         foreach (var member in membership.Members)
         {
-            if (!member.Votes)
+            if (!member.IsVoter)
                 continue;
             voters++;
             holders += world.Find(member.Id)!.Disk.Holds(position) ? 1 : 0;

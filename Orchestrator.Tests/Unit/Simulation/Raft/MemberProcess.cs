@@ -184,7 +184,7 @@ internal sealed class MemberProcess
             _snapshots.Serve(read);
         if (ready.WantsSnapshot)
             _snapshots.Replace();
-        foreach (var refused in ready.Refused)
-            _world.Users.Refused(this, refused.Ticket);
+        foreach (var refused in ready.Rejected)
+            _world.Users.Refused(this, refused.RequestId);
     }
 }

@@ -64,7 +64,7 @@ internal sealed class MembershipChecker(Membership first, Terms terms)
     }
 
     private static HashSet<MemberId> Voters(Membership membership) =>
-        [.. membership.Members.Where(member => member.Votes).Select(member => member.Id)];
+        [.. membership.Members.Where(member => member.IsVoter).Select(member => member.Id)];
 
     private sealed record Change(LogPosition At, Membership Membership, Change? Previous);
 }

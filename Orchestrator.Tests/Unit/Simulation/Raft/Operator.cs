@@ -22,7 +22,7 @@ internal sealed class Operator(World world)
         var membership = process.Core.Membership;
         if (membership.Members.FirstOrDefault(member => world.Find(member.Id)!.Disk.IsDamaged) is { } lost)
             Change(process, membership.Remove(lost.Id));
-        else if (membership.Members.FirstOrDefault(member => !member.Votes) is { } learner)
+        else if (membership.Members.FirstOrDefault(member => !member.IsVoter) is { } learner)
             Change(process, membership.Promote(learner.Id));
     }
 
@@ -86,9 +86,9 @@ internal sealed class Operator(World world)
         return world.Random.Next(5) switch
         {
             0 when members.Length < MaxMembers => WithNewcomer(now),
-            1 or 2 when members.FirstOrDefault(member => !member.Votes) is { } learner => now.Promote(learner.Id),
-            3 when world.Chance(0.5) => any.Votes && now.Voters() > 1 ? now.Demote(any.Id) : null,
-            3 when now.Voters() > (any.Votes ? 1 : 0) => now.Remove(any.Id),
+            1 or 2 when members.FirstOrDefault(member => !member.IsVoter) is { } learner => now.Promote(learner.Id),
+            3 when world.Chance(0.5) => any.IsVoter && now.Voters() > 1 ? now.Demote(any.Id) : null,
+            3 when now.Voters() > (any.IsVoter ? 1 : 0) => now.Remove(any.Id),
             4 => now.WithAddress(any.Id, $"somewhere-{++_addresses}"),
             _ => null,
         };
@@ -126,5 +126,5 @@ internal sealed class Operator(World world)
     }
 
     private static string Show(Membership membership) =>
-        string.Join(' ', membership.Members.Select(member => member.Votes ? $"{member.Id}" : $"({member.Id})"));
+        string.Join(' ', membership.Members.Select(member => member.IsVoter ? $"{member.Id}" : $"({member.Id})"));
 }

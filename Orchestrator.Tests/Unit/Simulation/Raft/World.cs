@@ -27,7 +27,7 @@ internal sealed class World
         var first = new Membership
         {
             Incarnation = Incarnation,
-            Members = [.. founders.Select(id => new Member(id, $"node-{id}", $"host-{id}", Votes: true))],
+            Members = [.. founders.Select(id => new Member(id, $"node-{id}", $"host-{id}", IsVoter: true))],
         };
         Network = new SimulatedNetwork(this);
         Users = users?.Invoke(this) ?? new Clients(this);
@@ -139,7 +139,7 @@ internal sealed class World
 
     private bool HasQuorum(Membership membership, MemberId lost)
     {
-        var voters = membership.Members.Where(member => member.Votes).ToArray();
+        var voters = membership.Members.Where(member => member.IsVoter).ToArray();
         return voters.Count(voter => voter.Id != lost && !Find(voter.Id)!.Disk.IsDamaged) > voters.Length / 2;
     }
 

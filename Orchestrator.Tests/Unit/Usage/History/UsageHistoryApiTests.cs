@@ -39,7 +39,7 @@ internal sealed class UsageHistoryApiTests
         _rig.Store.Append(HistoryTier.Finest, _now - 20,
         [
             HistoryRig.Row(key, (UsageMetric.Cpu, 0.1), (UsageMetric.Tasks, 3)),
-            HistoryRow.Of(key, HistoryMark.Scaling(_now - 15, 0, 3).MergeWith(HistoryMark.Deployment(_now - 12, 7))),
+            HistoryRow.Of(key, ChartAnnotation.Scaling(_now - 15, 0, 3).MergeWith(ChartAnnotation.Deployment(_now - 12, 7))),
         ]);
 
         var json = (await _host.GetAsync("/swarmnet/v1/services/web/usage?period=60")).Json;

@@ -88,8 +88,8 @@ internal sealed class UsageRecorderTests
 
         Assert.That(frames.Select(frame => frame.Count), Is.EqualTo([3, 4, 4, 2]));
         Assert.That(merged, Has.Count.EqualTo(3));
-        Assert.That(merged.Single(row => row.Key == HistoryRow.MarkKeyOf(Web)).Mark,
-            Is.EqualTo(new HistoryMark((uint)T0.AddSeconds(20).ToUnixTimeSeconds(), Revision: 3, From: 1, To: 2, Deployments: 1, Scalings: 2)));
+        Assert.That(merged.Single(row => row.Key == HistoryRow.AnnotationKeyOf(Web)).Annotation,
+            Is.EqualTo(new ChartAnnotation((uint)T0.AddSeconds(20).ToUnixTimeSeconds(), Revision: 3, From: 1, To: 2, Deployments: 1, Scalings: 2)));
 
         void Record() => frames.Add([.. cluster.Step().Values.OrderBy(row => row.Key)]);
     }
@@ -102,7 +102,7 @@ internal sealed class UsageRecorderTests
         cluster.AddService("web", 0);
         cluster.Update(spec => spec with { Template = spec.Template with { ForceUpdate = 1 } });
 
-        Assert.That(cluster.Step().Keys.Where(key => key == HistoryRow.MarkKeyOf(key)), Is.EqualTo([HistoryRow.MarkKeyOf(Web)]));
+        Assert.That(cluster.Step().Keys.Where(key => key == HistoryRow.AnnotationKeyOf(key)), Is.EqualTo([HistoryRow.AnnotationKeyOf(Web)]));
     }
 
     [TestCase(137)]
@@ -115,7 +115,7 @@ internal sealed class UsageRecorderTests
             Template = spec.Template with { Resources = new() { Limits = new() { MemoryBytes = 64 << 20 } } },
         });
         cluster.Step();
-        var error = TaskEnd.DescribeExit(new("container", new TaskId("web.0"), default) { ExitCode = exitCode, OutOfMemory = true });
+        var error = TerminalStatus.DescribeExit(new("container", new TaskId("web.0"), default) { ExitCode = exitCode, OutOfMemory = true });
         cluster.Apply(Change.Update(cluster.State.Tasks.Values.Single() with { Status = new() { State = TaskState.Failed, Error = error } }));
 
         Assert.That(cluster.Step()[Web][UsageMetric.OomKillLimit], Is.EqualTo(64 << 20));
@@ -177,7 +177,7 @@ internal sealed class UsageRecorderTests
         public StateSnapshot State => _store.Current;
 
         public void Apply(params Change[] changes) =>
-            Assert.That(_store.Apply(State.Index + 1, Transaction.Of(changes)).Refusal, Is.Null);
+            Assert.That(_store.Apply(State.Index + 1, Transaction.Of(changes)).Rejection, Is.Null);
 
         public void AddService(string name, int tasks, Func<ServiceSpec, ServiceSpec>? change = null, int firstNode = 0)
         {

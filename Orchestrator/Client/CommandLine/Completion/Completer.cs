@@ -35,8 +35,8 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             {
                 "--network" or "--network-add" or "--network-rm" => names(NetworkClient.Kind),
                 "--network-from" or "--volumes-from" => names(ServiceClient.Kind),
-                "--secret" or "--secret-add" or "--secret-rm" => names(TaskFileClient.Secret),
-                "--config" or "--config-add" or "--config-rm" => names(TaskFileClient.Config),
+                "--secret" or "--secret-add" or "--secret-rm" => names(SecretOrConfigClient.Secret),
+                "--config" or "--config-add" or "--config-rm" => names(SecretOrConfigClient.Config),
                 _ => Task.FromResult<IReadOnlyList<string>>(ValuesOf(option.Name)),
             };
         return typed.StartsWith('-')

@@ -16,10 +16,10 @@ internal static class CompletionCommand
         Choices = CompletionScripts.Shells,
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var shell = run.Arguments[0];
-        run.Out.Write(CompletionScripts.Of(shell) ?? throw CliException.Usage(
+        var shell = cli.Arguments[0];
+        cli.Out.Write(CompletionScripts.Of(shell) ?? throw CliException.Usage(
             $"unknown shell: {shell}", "in \"swarmnet completion\"",
             Suggestions.DidYouMean(shell, CompletionScripts.Shells) ?? "Use bash, zsh or fish."));
         return Task.FromResult(ExitCode.Ok);

@@ -15,16 +15,16 @@ internal static class CompletionHook
         MaxArguments = CliCommand.Unlimited,
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         try
         {
-            var completer = new Completer(Catalog.Root, kind => NamesAsync(run, kind, ct))
+            var completer = new Completer(Catalog.Root, kind => NamesAsync(cli, kind, ct))
             {
-                HostCommands = run.Context.HostCommands,
+                HostCommands = cli.Context.HostCommands,
             };
-            foreach (var candidate in await completer.CandidatesAsync(run.Arguments))
-                run.Out.WriteLine(candidate);
+            foreach (var candidate in await completer.CandidatesAsync(cli.Arguments))
+                cli.Out.WriteLine(candidate);
         }
         catch (CliException)
         {
@@ -33,21 +33,21 @@ internal static class CompletionHook
         return ExitCode.Ok;
     }
 
-    private static async Task<IReadOnlyList<string>> NamesAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
+    private static async Task<IReadOnlyList<string>> NamesAsync(Invocation cli, ArgumentKind kind, CancellationToken ct)
     {
-        var typed = GlobalOptions.Read(run.Arguments); // the global flags in the line that is being completed
+        var typed = GlobalOptions.Read(cli.Arguments); // the global flags in the line that is being completed
         foreach (var (word, next) in typed.Args.Zip(typed.Args.Skip(1))) // some may also follow the command
             if (word.Split('=', 2) is var parts && GlobalOptions.MayFollowCommand(parts[0]))
                 typed = typed.With(parts[0], parts.Length > 1 ? parts[1] : next);
-        var address = new AddressSelection(run.Globals with
+        var address = new AddressSelection(cli.Globals with
         {
-            Host = typed.Host ?? run.Globals.Host, Namespace = typed.Namespace ?? run.Globals.Namespace,
-            Context = typed.Context ?? run.Globals.Context,
-        }, run.Context) { RenewsLogin = false }.Select();
+            Host = typed.Host ?? cli.Globals.Host, Namespace = typed.Namespace ?? cli.Globals.Namespace,
+            Context = typed.Context ?? cli.Globals.Context,
+        }, cli.Context) { RenewsLogin = false }.Select();
         using var transport = address.Transport;
         if (address.Ssh is not null) // ssh might ask for a password in the middle of the command line
             return [];
-        using var api = new ApiClient(address, run.Context.Clock) { Timeout = RequestTimeout };
+        using var api = new ApiClient(address, cli.Context.Clock) { Timeout = RequestTimeout };
         return [.. await kind.ListNamesAsync(api, ct)];
     }
 }

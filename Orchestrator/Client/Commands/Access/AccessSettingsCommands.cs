@@ -5,10 +5,10 @@ namespace Orchestrator.Client.Commands.Access;
 internal static class AccessSettingsCommands
 {
     public static CliCommand BuildInspect() => new(
-        "access inspect", "Show the API's addresses and CA, and the allowed registries.", async (run, ct) =>
+        "access inspect", "Show the API's addresses and CA, and the allowed registries.", async (cli, ct) =>
         {
-            var settings = await run.Api.InspectAccessAsync(ct);
-            ObjectView.Write(run.Out, [settings.Json], settings.Schema, run.Text("--format"));
+            var settings = await cli.Api.InspectAccessAsync(ct);
+            ObjectView.Write(cli.Out, [settings.Json], settings.Schema, cli.Text("--format"));
             return ExitCode.Ok;
         })
     {
@@ -17,16 +17,16 @@ internal static class AccessSettingsCommands
 
     public static CliCommand BuildUpdate() => new(
         "access update", "Set the API's addresses or the allowed registries. Each flag replaces its whole list.",
-        async (run, ct) =>
+        async (cli, ct) =>
         {
             var settings = new AccessSettingsDto
             {
-                Addresses = ListOf(run, "--address", "auto"),
-                AllowedRegistries = ListOf(run, "--allow-registry", "all"),
+                Addresses = ListOf(cli, "--address", "auto"),
+                AllowedRegistries = ListOf(cli, "--allow-registry", "all"),
             };
             if (settings == new AccessSettingsDto())
                 throw CliException.Usage("nothing to change: use --address or --allow-registry");
-            await run.Api.UpdateAccessAsync(settings, ct);
+            await cli.Api.UpdateAccessAsync(settings, ct);
             return ExitCode.Ok;
         })
     {
@@ -43,15 +43,15 @@ internal static class AccessSettingsCommands
     };
 
     public static CliCommand BuildCa() => new(
-        "access ca", "Print the certificate of the CA that clients use to verify the API.", async (run, ct) =>
+        "access ca", "Print the certificate of the CA that clients use to verify the API.", async (cli, ct) =>
         {
-            if (run.IsOn("--rotate"))
+            if (cli.IsOn("--rotate"))
             {
-                if (!run.IsOn("--force"))
-                    await Confirmation.PromptAsync(run, "Every client will need the new CA certificate. Continue?", ct);
-                await run.Api.RotateApiCaAsync(ct);
+                if (!cli.IsOn("--force"))
+                    await Confirmation.PromptAsync(cli, "Every client will need the new CA certificate. Continue?", ct);
+                await cli.Api.RotateApiCaAsync(ct);
             }
-            run.Out.WriteLine((await run.Api.InspectAccessAsync(ct)).Read().CaCertificate ?? throw new CliException(
+            cli.Out.WriteLine((await cli.Api.InspectAccessAsync(ct)).Read().CaCertificate ?? throw new CliException(
                 ExitCode.NotFound, "the API has no CA yet", null, "It is created with the first user."));
             return ExitCode.Ok;
         })
@@ -65,7 +65,7 @@ internal static class AccessSettingsCommands
     };
 
     /// <param name="reset">the word that empties the list</param>
-    private static IReadOnlyList<string>? ListOf(Invocation run, string flag, string reset) => run.List(flag) switch
+    private static IReadOnlyList<string>? ListOf(Invocation cli, string flag, string reset) => cli.List(flag) switch
     {
         [] => null,
         [var only] when only == reset => [],

@@ -29,13 +29,13 @@ internal static class AuditCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var result = await run.Api.SearchAuditAsync(
+        var result = await cli.Api.SearchAuditAsync(
         [
-            ("since", Time("--since")), ("until", Time("--until")), ("user", run.Text("--user")),
-            ("result", run.Text("--result")), ("search", run.Text("--search")), ("node", run.Text("--node")),
-            ("limit", run.Count("--limit")?.ToString(CultureInfo.InvariantCulture)),
+            ("since", Time("--since")), ("until", Time("--until")), ("user", cli.Text("--user")),
+            ("result", cli.Text("--result")), ("search", cli.Text("--search")), ("node", cli.Text("--node")),
+            ("limit", cli.Count("--limit")?.ToString(CultureInfo.InvariantCulture)),
         ], ct);
         new ListView<AuditEntryDto>(
             [
@@ -50,14 +50,14 @@ internal static class AuditCommand
                 new("Request", "REQUEST", entry => entry.Request),
                 new("Result", "RESULT", entry => entry.Result),
                 new("Status", "STATUS", entry => entry.Status.ToString(CultureInfo.InvariantCulture)),
-            ], Shown).Write(run.Out, result.Entries, run.Text("--format"));
-        await run.Out.FlushAsync(ct);
+            ], Shown).Write(cli.Out, result.Entries, cli.Text("--format"));
+        await cli.Out.FlushAsync(ct);
         foreach (var warning in result.Warnings)
-            run.Error.WriteLine($"Warning: {warning}");
+            cli.Error.WriteLine($"Warning: {warning}");
         // A script must not take an incomplete search for proof that nothing happened.
         return result.Warnings.Count == 0 ? ExitCode.Ok : ExitCode.Unreachable;
 
         string? Time(string flag) =>
-            run.Text(flag) is { } text ? run.Read(flag, text, value => TimeSyntax.ParseSince(value, run.Now)) : null;
+            cli.Text(flag) is { } text ? cli.Read(flag, text, value => TimeSyntax.ParseSince(value, cli.Now)) : null;
     }
 }

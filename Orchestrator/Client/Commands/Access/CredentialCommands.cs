@@ -16,12 +16,12 @@ internal static class CredentialCommands
     ];
 
     public static CliCommand BuildCreate() => new(
-        "user create", "Create a user, and write a context file for swarmnet and docker.", (run, ct) =>
-            run.List("--role").Count == 0
+        "user create", "Create a user, and write a context file for swarmnet and docker.", (cli, ct) =>
+            cli.List("--role").Count == 0
                 ? throw CliException.Usage(
                     "a user needs a role", null, "Add --role viewer, deployer, operator or admin.")
-                : IssueAsync(run, "", request => run.Api.CreateUserAsync(
-                    new UserRequestDto { Name = run.Arguments[0], Roles = run.List("--role"), Credential = request },
+                : IssueAsync(cli, "", request => cli.Api.CreateUserAsync(
+                    new UserRequestDto { Name = cli.Arguments[0], Roles = cli.List("--role"), Credential = request },
                     ct), ct))
     {
         Examples =
@@ -35,12 +35,12 @@ internal static class CredentialCommands
     };
 
     public static CliCommand BuildIssue() => new(
-        "user issue", "Issue another certificate or token to a user.", (run, ct) => IssueAsync(
-            run, run.Text("--default-namespace") ?? "",
-            request => run.Api.IssueCredentialAsync(run.Arguments[0], request, ct), ct))
+        "user issue", "Issue another certificate or token to a user.", (cli, ct) => IssueAsync(
+            cli, cli.Text("--default-namespace") ?? "",
+            request => cli.Api.IssueCredentialAsync(cli.Arguments[0], request, ct), ct))
     {
         Examples = ["swarmnet user issue dev -o laptop.context", "swarmnet user issue dev --token --for 12h"],
-        OneName = AccessClient.UserKind,
+        NameArgument = AccessClient.UserKind,
         Flags =
         [
             Flag.Text("--default-namespace", "Namespace for clients that select none, such as docker", "name"),
@@ -49,15 +49,15 @@ internal static class CredentialCommands
     };
 
     public static CliCommand BuildRevoke() => new(
-        "user revoke", "Revoke credentials of a user, and end their open streams.", async (run, ct) =>
+        "user revoke", "Revoke credentials of a user, and end their open streams.", async (cli, ct) =>
         {
-            if (run.IsOn("--all") == run.Arguments.Count > 1)
+            if (cli.IsOn("--all") == cli.Arguments.Count > 1)
                 throw CliException.Usage(
-                    "specify either credential IDs or --all", null, $"See: swarmnet user inspect {run.Arguments[0]}");
-            foreach (var id in run.Arguments.Skip(1).DefaultIfEmpty("all"))
+                    "specify either credential IDs or --all", null, $"See: swarmnet user inspect {cli.Arguments[0]}");
+            foreach (var id in cli.Arguments.Skip(1).DefaultIfEmpty("all"))
             {
-                await run.Api.RevokeCredentialAsync(run.Arguments[0], id, ct);
-                run.Out.WriteLine(run.IsOn("--all") ? run.Arguments[0] : id);
+                await cli.Api.RevokeCredentialAsync(cli.Arguments[0], id, ct);
+                cli.Out.WriteLine(cli.IsOn("--all") ? cli.Arguments[0] : id);
             }
             return ExitCode.Ok;
         })
@@ -71,39 +71,39 @@ internal static class CredentialCommands
     };
 
     private static async Task<int> IssueAsync(
-        Invocation run, string ns, Func<CredentialRequestDto, Task<IssuedCredentialDto>> issue, CancellationToken ct)
+        Invocation cli, string ns, Func<CredentialRequestDto, Task<IssuedCredentialDto>> issue, CancellationToken ct)
     {
-        var isToken = run.IsOn("--token");
+        var isToken = cli.IsOn("--token");
         var request = new CredentialRequestDto
         {
             Kind = isToken ? CredentialKinds.Token : CredentialKinds.Certificate,
-            Seconds = run.Parse("--for", WebUiCommand.ParseSeconds) ?? 0,
+            Seconds = cli.Parse("--for", WebUiCommand.ParseSeconds) ?? 0,
             Namespace = ns,
         };
-        var path = run.Text("--output") ?? (isToken ? null : $"{run.Arguments[0].Replace('/', '_')}.context");
-        if (path == "-" && run.Context.OutIsTerminal)
+        var path = cli.Text("--output") ?? (isToken ? null : $"{cli.Arguments[0].Replace('/', '_')}.context");
+        if (path == "-" && cli.Context.OutIsTerminal)
             throw CliException.Usage("a context file is binary: redirect the output, or name a file");
         // Create the file before the request, because the server returns the credential only once.
-        using var file = path is null or "-" ? null : run.Context.CreateFile(path, run.IsOn("--force"));
+        using var file = path is null or "-" ? null : cli.Context.CreateFile(path, cli.IsOn("--force"));
         var issued = await issue(request);
-        run.Error.WriteLine($"Issued {request.Kind} {issued.Id} to {issued.User} ({string.Join(", ", issued.Roles)}), "
+        cli.Error.WriteLine($"Issued {request.Kind} {issued.Id} to {issued.User} ({string.Join(", ", issued.Roles)}), "
             + $"valid until {issued.ExpiresAt:yyyy-MM-dd HH:mm} UTC.");
         if (issued.Warning is { } warning)
-            run.Error.WriteLine($"Warning: {warning}");
+            cli.Error.WriteLine($"Warning: {warning}");
         if (path is null)
         {
-            run.Out.WriteLine(issued.Token);
+            cli.Out.WriteLine(issued.Token);
             return ExitCode.Ok;
         }
-        var output = file?.Stream ?? run.Context.OpenOutput();
+        var output = file?.Stream ?? cli.Context.OpenOutput();
         await output.WriteAsync(issued.Context, ct);
         await output.FlushAsync(ct);
         if (file is null)
             return ExitCode.Ok;
         file.Publish();
-        run.Error.WriteLine($"The file is a secret, and leads to {string.Join(", ", issued.Hosts)}. Import it with:\n"
+        cli.Error.WriteLine($"The file is a secret, and leads to {string.Join(", ", issued.Hosts)}. Import it with:\n"
             + $"    swarmnet context import NAME {path}" + (isToken ? "" : $"\n    docker context import NAME {path}"));
-        run.Out.WriteLine(path);
+        cli.Out.WriteLine(path);
         return ExitCode.Ok;
     }
 }

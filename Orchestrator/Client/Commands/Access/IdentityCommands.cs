@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Access;
 
 internal static class IdentityCommands
 {
-    public static CliCommand BuildWhoAmI() => new("whoami", "Show your user, namespace and roles.", async (run, ct) =>
+    public static CliCommand BuildWhoAmI() => new("whoami", "Show your user, namespace and roles.", async (cli, ct) =>
     {
         new ListView<IdentityDto>(
             [
@@ -14,7 +14,7 @@ internal static class IdentityCommands
                 new("ExpiresAt", "EXPIRES", identity =>
                     identity.ExpiresAt is { } end ? $"{end:yyyy-MM-dd HH:mm} UTC" : "never"),
             ], ["Name", "Namespace", "Roles", "ExpiresAt"])
-            .Write(run.Out, [await run.Api.GetIdentityAsync(null, null, null, ct)], run.Text("--format"));
+            .Write(cli.Out, [await cli.Api.GetIdentityAsync(null, null, null, ct)], cli.Text("--format"));
         return ExitCode.Ok;
     })
     {
@@ -22,18 +22,18 @@ internal static class IdentityCommands
     };
 
     public static CliCommand BuildCanI() => new(
-        "can-i", "Check a permission: print yes and exit with 0, or print no and exit with 1.", async (run, ct) =>
+        "can-i", "Check a permission: print yes and exit with 0, or print no and exit with 1.", async (cli, ct) =>
         {
-            if (run.Arguments.Count != (run.IsOn("--list") ? 0 : 2))
+            if (cli.Arguments.Count != (cli.IsOn("--list") ? 0 : 2))
                 throw CliException.Usage("specify either VERB KIND or --list", null, "See: swarmnet can-i --help");
-            var identity = await run.Api.GetIdentityAsync(
-                run.Text("--user"), run.Arguments.ElementAtOrDefault(0), run.Arguments.ElementAtOrDefault(1), ct);
-            if (run.IsOn("--list"))
+            var identity = await cli.Api.GetIdentityAsync(
+                cli.Text("--user"), cli.Arguments.ElementAtOrDefault(0), cli.Arguments.ElementAtOrDefault(1), ct);
+            if (cli.IsOn("--list"))
             {
-                RoleCommands.WritePermissions(run.Out, identity.Permissions);
+                RoleCommands.WritePermissions(cli.Out, identity.Permissions);
                 return ExitCode.Ok;
             }
-            run.Out.WriteLine(identity.Allowed is true ? "yes" : "no");
+            cli.Out.WriteLine(identity.Allowed is true ? "yes" : "no");
             return identity.Allowed is true ? ExitCode.Ok : ExitCode.Failed;
         })
     {

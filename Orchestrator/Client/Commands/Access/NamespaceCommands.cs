@@ -18,10 +18,10 @@ internal static class NamespaceCommands
         .. QueueFlags.All,
     ];
 
-    public static CliCommand BuildCreate() => new("namespace create", "Create a namespace.", async (run, ct) =>
+    public static CliCommand BuildCreate() => new("namespace create", "Create a namespace.", async (cli, ct) =>
     {
-        await run.Api.CreateNamespaceAsync(await RequestOfAsync(run, ct), ct);
-        run.Out.WriteLine(run.Arguments[0]);
+        await cli.Api.CreateNamespaceAsync(await RequestOfAsync(cli, ct), ct);
+        cli.Out.WriteLine(cli.Arguments[0]);
         return ExitCode.Ok;
     })
     {
@@ -31,13 +31,13 @@ internal static class NamespaceCommands
 
     public static CliCommand BuildUpdate() => new(
         "namespace update", "Change the quota or the queue settings of a namespace. A lower quota stops no task.",
-        async (run, ct) =>
+        async (cli, ct) =>
         {
-            var request = await RequestOfAsync(run, ct);
+            var request = await RequestOfAsync(cli, ct);
             if (request.Quota == new QuotaDto() && request.Queue is null)
                 throw CliException.Usage("nothing to change", null, "See: swarmnet namespace update --help");
-            await run.Api.UpdateNamespaceAsync(request, ct);
-            run.Out.WriteLine(run.Arguments[0]);
+            await cli.Api.UpdateNamespaceAsync(request, ct);
+            cli.Out.WriteLine(cli.Arguments[0]);
             return ExitCode.Ok;
         })
     {
@@ -46,12 +46,12 @@ internal static class NamespaceCommands
             "swarmnet namespace update --quota-tasks 50 --quota-cpu none shop",
             "swarmnet namespace update --guarantee-cpu 25% --weight 2 --reclaim guarantee shop",
         ],
-        OneName = AccessClient.NamespaceKind,
+        NameArgument = AccessClient.NamespaceKind,
         Flags = SettingFlags,
     };
 
     public static CliCommand BuildList() => new(
-        "namespace ls", "List your namespaces, with their usage and quotas.", async (run, ct) =>
+        "namespace ls", "List your namespaces, with their usage and quotas.", async (cli, ct) =>
         {
             new ListView<NamespaceDto>(
                 [
@@ -61,7 +61,7 @@ internal static class NamespaceCommands
                     Usage("Tasks", quota => quota.Tasks, count => $"{count}"),
                     Usage("Ports", quota => quota.Ports, count => $"{count}"),
                 ], ["Name", "CPU", "Memory", "Tasks", "Ports"])
-                .Write(run, await run.Api.ListNamespacesAsync(ct), ns => ns.Name);
+                .Write(cli, await cli.Api.ListNamespacesAsync(ct), ns => ns.Name);
             return ExitCode.Ok;
         })
     {
@@ -70,7 +70,7 @@ internal static class NamespaceCommands
 
     public static CliCommand BuildRemove() => new(
         "namespace rm", "Remove namespaces that hold no objects and in which nobody has a role.",
-        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveNamespaceAsync(name, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => cli.Api.RemoveNamespaceAsync(name, ct)))
     {
         Examples = ["swarmnet namespace rm shop"], Names = AccessClient.NamespaceKind,
     };
@@ -82,11 +82,11 @@ internal static class NamespaceCommands
             new[] { read(ns.Used ?? new()) ?? 0, read(ns.Quota) }.OfType<long>()
                 .Select(value => format(value).ToString(CultureInfo.InvariantCulture))));
 
-    private static async Task<NamespaceDto> RequestOfAsync(Invocation run, CancellationToken ct)
+    private static async Task<NamespaceDto> RequestOfAsync(Invocation cli, CancellationToken ct)
     {
         var request = new NamespaceDto
         {
-            Name = run.Arguments[0],
+            Name = cli.Arguments[0],
             Quota = new QuotaDto
             {
                 NanoCpus = Limit("--quota-cpu", SizeSyntax.ParseNanoCpus),
@@ -94,13 +94,13 @@ internal static class NamespaceCommands
                 Tasks = Limit("--quota-tasks", Count),
                 Ports = Limit("--quota-ports", Count),
             },
-            Queue = QueueFlags.Read(run),
+            Queue = QueueFlags.Read(cli),
         };
         if (request.Queue is not null)
-            await run.Api.ListQueuesAsync(ct); // fails before version 0.3, which would ignore the settings
+            await cli.Api.ListQueuesAsync(ct); // fails before version 0.3, which would ignore the settings
         return request;
 
-        long? Limit(string flag, Func<string, long> parse) => run.Parse(flag, text => text == Unlimited ? -1
+        long? Limit(string flag, Func<string, long> parse) => cli.Parse(flag, text => text == Unlimited ? -1
             : parse(text) is >= 0 and var limit ? limit
             : throw new FormatException($"a quota must not be negative: use {Unlimited} to remove it"));
 

@@ -12,10 +12,10 @@ internal static class RoleCommands
         Flag.List("--remove", "Remove permissions, after all additions: VERBS:KINDS", "rule"),
     ];
 
-    public static CliCommand BuildCreate() => new("role create", "Create a custom role.", async (run, ct) =>
+    public static CliCommand BuildCreate() => new("role create", "Create a custom role.", async (cli, ct) =>
     {
-        await run.Api.CreateRoleAsync(RequestOf(run), ct);
-        run.Out.WriteLine(run.Arguments[0]);
+        await cli.Api.CreateRoleAsync(RequestOf(cli), ct);
+        cli.Out.WriteLine(cli.Arguments[0]);
         return ExitCode.Ok;
     })
     {
@@ -28,28 +28,28 @@ internal static class RoleCommands
     };
 
     public static CliCommand BuildUpdate() => new(
-        "role update", "Add or remove permissions of a custom role.", async (run, ct) =>
+        "role update", "Add or remove permissions of a custom role.", async (cli, ct) =>
         {
-            var request = RequestOf(run);
+            var request = RequestOf(cli);
             if (request.Allow.Count + request.From.Count + request.Remove.Count == 0)
                 throw CliException.Usage("nothing to change: use --allow, --from or --remove");
-            await run.Api.UpdateRoleAsync(request, ct);
-            run.Out.WriteLine(run.Arguments[0]);
+            await cli.Api.UpdateRoleAsync(request, ct);
+            cli.Out.WriteLine(cli.Arguments[0]);
             return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet role update --allow create:exec releaser"],
-        OneName = AccessClient.RoleKind, Flags = RuleFlags,
+        NameArgument = AccessClient.RoleKind, Flags = RuleFlags,
     };
 
-    public static CliCommand BuildList() => new("role ls", "List the roles.", async (run, ct) =>
+    public static CliCommand BuildList() => new("role ls", "List the roles.", async (cli, ct) =>
     {
         new ListView<RoleDto>(
             [
                 new("Name", "NAME", role => role.Name),
                 new("Type", "TYPE", role => role.BuiltIn ? "built-in" : "custom"),
                 new("Permissions", "PERMISSIONS", role => Numbers.Text((ulong)role.Permissions.Count)),
-            ], ["Name", "Type", "Permissions"]).Write(run, await run.Api.ListRolesAsync(ct), role => role.Name);
+            ], ["Name", "Type", "Permissions"]).Write(cli, await cli.Api.ListRolesAsync(ct), role => role.Name);
         return ExitCode.Ok;
     })
     {
@@ -57,11 +57,11 @@ internal static class RoleCommands
     };
 
     public static CliCommand BuildInspect() => new(
-        "role inspect", "Show the permissions of roles.", (run, ct) => InspectRun.ShowAsync(
-            run, name => run.Api.InspectRoleAsync(name, ct), role =>
+        "role inspect", "Show the permissions of roles.", (cli, ct) => InspectRun.ShowAsync(
+            cli, name => cli.Api.InspectRoleAsync(name, ct), role =>
             {
-                new PrettyText(run.Out).Line("Name", role.Name);
-                WritePermissions(run.Out, role.Permissions);
+                new PrettyText(cli.Out).Line("Name", role.Name);
+                WritePermissions(cli.Out, role.Permissions);
             }))
     {
         Examples = ["swarmnet role inspect --pretty deployer"],
@@ -71,7 +71,7 @@ internal static class RoleCommands
 
     public static CliCommand BuildRemove() => new(
         "role rm", "Remove custom roles that nobody has.",
-        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveRoleAsync(name, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => cli.Api.RemoveRoleAsync(name, ct)))
     {
         Examples = ["swarmnet role rm releaser"], Names = AccessClient.RoleKind,
     };
@@ -86,8 +86,8 @@ internal static class RoleCommands
         table.WriteTo(output);
     }
 
-    private static RoleRequestDto RequestOf(Invocation run) => new()
+    private static RoleRequestDto RequestOf(Invocation cli) => new()
     {
-        Name = run.Arguments[0], From = run.List("--from"), Allow = run.List("--allow"), Remove = run.List("--remove"),
+        Name = cli.Arguments[0], From = cli.List("--from"), Allow = cli.List("--allow"), Remove = cli.List("--remove"),
     };
 }

@@ -4,17 +4,17 @@ namespace Orchestrator.Client.Commands.Access;
 
 internal static class UserCommands
 {
-    public static CliCommand BuildList() => new("user ls", "List the users.", async (run, ct) =>
+    public static CliCommand BuildList() => new("user ls", "List the users.", async (cli, ct) =>
     {
-        var users = await run.Api.ListUsersAsync(ct);
+        var users = await cli.Api.ListUsersAsync(ct);
         new ListView<UserDto>(
             [
                 new("Name", "NAME", user => user.Name),
                 new("Roles", "ROLES", user => string.Join(", ", user.Roles)),
                 new("Credentials", "CREDENTIALS",
-                    user => Numbers.Text((ulong)user.Credentials.Count(item => item.ExpiresAt > run.Now))),
-                new("CreatedAt", "CREATED", user => Ages.Ago(user.CreatedAt, run.Now)),
-            ], ["Name", "Roles", "Credentials", "CreatedAt"]).Write(run, users, user => user.Name);
+                    user => Numbers.Text((ulong)user.Credentials.Count(item => item.ExpiresAt > cli.Now))),
+                new("CreatedAt", "CREATED", user => Ages.Ago(user.CreatedAt, cli.Now)),
+            ], ["Name", "Roles", "Credentials", "CreatedAt"]).Write(cli, users, user => user.Name);
         return ExitCode.Ok;
     })
     {
@@ -22,14 +22,14 @@ internal static class UserCommands
     };
 
     public static CliCommand BuildInspect() => new(
-        "user inspect", "Show the roles and credentials of users.", (run, ct) => InspectRun.ShowAsync(
-            run, name => run.Api.InspectUserAsync(name, ct), user =>
+        "user inspect", "Show the roles and credentials of users.", (cli, ct) => InspectRun.ShowAsync(
+            cli, name => cli.Api.InspectUserAsync(name, ct), user =>
             {
-                var text = new PrettyText(run.Out);
+                var text = new PrettyText(cli.Out);
                 text.Line("Name", user.Name);
                 text.List("Roles", user.Roles);
                 text.List("Credentials", [.. user.Credentials.Select(item =>
-                    $"{item.Id} ({item.Kind}, {(item.ExpiresAt > run.Now ? "expires" : "expired")} "
+                    $"{item.Id} ({item.Kind}, {(item.ExpiresAt > cli.Now ? "expires" : "expired")} "
                     + $"{item.ExpiresAt:yyyy-MM-dd HH:mm} UTC)")]);
             }))
     {
@@ -38,18 +38,18 @@ internal static class UserCommands
         Flags = InspectRun.Flags("{{.Roles}}"),
     };
 
-    public static CliCommand BuildUpdate() => new("user update", "Add or remove roles of a user.", async (run, ct) =>
+    public static CliCommand BuildUpdate() => new("user update", "Add or remove roles of a user.", async (cli, ct) =>
     {
-        var update = new UserUpdateDto { AddRoles = run.List("--role-add"), RemoveRoles = run.List("--role-rm") };
+        var update = new UserUpdateDto { AddRoles = cli.List("--role-add"), RemoveRoles = cli.List("--role-rm") };
         if (update.AddRoles.Count + update.RemoveRoles.Count == 0)
             throw CliException.Usage("nothing to change: use --role-add or --role-rm");
-        await run.Api.UpdateUserAsync(run.Arguments[0], update, ct);
-        run.Out.WriteLine(run.Arguments[0]);
+        await cli.Api.UpdateUserAsync(cli.Arguments[0], update, ct);
+        cli.Out.WriteLine(cli.Arguments[0]);
         return ExitCode.Ok;
     })
     {
         Examples = ["swarmnet user update --role-add deployer:shop --role-rm viewer:shop dev"],
-        OneName = AccessClient.UserKind,
+        NameArgument = AccessClient.UserKind,
         Flags =
         [
             Flag.List("--role-add", $"Grant a role: {CredentialCommands.RoleSyntax}", "role"),
@@ -59,7 +59,7 @@ internal static class UserCommands
 
     public static CliCommand BuildRemove() => new(
         "user rm", "Remove users, and end their open streams.",
-        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveUserAsync(name, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => cli.Api.RemoveUserAsync(name, ct)))
     {
         Examples = ["swarmnet user rm dev"], Names = AccessClient.UserKind,
     };

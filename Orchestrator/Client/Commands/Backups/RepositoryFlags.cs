@@ -15,49 +15,49 @@ internal static class RepositoryFlags
         Flag.Text("--repository-ca", "PEM file with the CA certificates of the S3 server", "path"),
     ];
 
-    public static bool AreGiven(Invocation run) => Create().Any(flag => run.IsGiven(flag.Name));
+    public static bool AreGiven(Invocation cli) => Create().Any(flag => cli.IsGiven(flag.Name));
 
-    public static BackupRepositoryDto? Read(Invocation run) => AreGiven(run) ? Apply(run, new()) : null;
+    public static BackupRepositoryDto? Read(Invocation cli) => AreGiven(cli) ? Apply(cli, new()) : null;
 
     /// <summary>Overrides the old settings with the flags. A folder repository drops the old S3 settings.</summary>
-    public static BackupRepositoryDto Apply(Invocation run, BackupRepositoryDto old)
+    public static BackupRepositoryDto Apply(Invocation cli, BackupRepositoryDto old)
     {
-        var location = run.Text("--repository") ?? old.Location;
+        var location = cli.Text("--repository") ?? old.Location;
         var kept = location.StartsWith('/') ? new BackupRepositoryDto { PasswordSecret = old.PasswordSecret } : old;
         return new BackupRepositoryDto
         {
             Location = location,
-            PasswordSecret = run.Text("--password-secret") ?? kept.PasswordSecret,
-            AccessKeySecret = run.Text("--access-key-secret") ?? kept.AccessKeySecret,
-            SecretKeySecret = run.Text("--secret-key-secret") ?? kept.SecretKeySecret,
-            Region = run.Text("--region") ?? kept.Region,
-            CaCertificates = run.Text("--repository-ca") is { } path ? ReadFile(run, path) : kept.CaCertificates,
+            PasswordSecret = cli.Text("--password-secret") ?? kept.PasswordSecret,
+            AccessKeySecret = cli.Text("--access-key-secret") ?? kept.AccessKeySecret,
+            SecretKeySecret = cli.Text("--secret-key-secret") ?? kept.SecretKeySecret,
+            Region = cli.Text("--region") ?? kept.Region,
+            CaCertificates = cli.Text("--repository-ca") is { } path ? ReadFile(cli, path) : kept.CaCertificates,
         };
     }
 
     /// <returns>the volume's name; empty for the cluster state</returns>
-    public static string VolumeOrCluster(Invocation run) => (run.Arguments, run.IsOn("--cluster")) switch
+    public static string VolumeOrCluster(Invocation cli) => (cli.Arguments, cli.IsOn("--cluster")) switch
     {
         ([], true) => "",
         ([{ Length: > 0 } name], false) => SlotTemplates.Normalize(name),
         _ => throw CliException.Usage("give either the name of a volume or --cluster"),
     };
 
-    public static IReadOnlyList<string>? Command(Invocation run)
+    public static IReadOnlyList<string>? Command(Invocation cli)
     {
-        if (run.Text("--command") is not { } text)
+        if (cli.Text("--command") is not { } text)
             return null;
-        var words = run.Read("--command", text, ShellWords.Split);
+        var words = cli.Read("--command", text, ShellWords.Split);
         return words is [_, ..] ? words : throw CliException.Usage("--command is empty");
     }
 
-    private static string ReadFile(Invocation run, string path)
+    private static string ReadFile(Invocation cli, string path)
     {
         try
         {
             if (path.Length == 0)
                 return "";
-            return TextFile.Decode(run.Context.ReadFile(path)) is { Length: > 0 } text
+            return TextFile.Decode(cli.Context.ReadFile(path)) is { Length: > 0 } text
                 ? text
                 : throw new FormatException("the file is empty");
         }

@@ -38,7 +38,7 @@ internal static class SnapshotCommands
             "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
             "swarmnet volume restore --from shop_data shop_data-check",
         ],
-        OneName = VolumeClient.Kind,
+        NameArgument = VolumeClient.Kind,
         Flags =
         [
             .. RepositoryFlags.Create(),
@@ -50,16 +50,16 @@ internal static class SnapshotCommands
         ],
     };
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        var volume = RepositoryFlags.VolumeOrCluster(run);
-        var rows = await SnapshotLists.ReadAsync(run, volume, ct);
+        var volume = RepositoryFlags.VolumeOrCluster(cli);
+        var rows = await SnapshotLists.ReadAsync(cli, volume, ct);
         Column<SnapshotRow>[] columns =
         [
             new("ID", "ID", row => BackupReport.ShortId(row.Snapshot.Id)),
             new("Time", "TIME (UTC)",
                 row => row.Snapshot.Time.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)),
-            new("Age", "AGE", row => Ages.Ago(row.Snapshot.Time, run.Now)),
+            new("Age", "AGE", row => Ages.Ago(row.Snapshot.Time, cli.Now)),
             new("Kind", "KIND", row => row.Snapshot.Kind),
             new("Size", "SIZE", row => row.Snapshot.Bytes > 0 ? Amounts.OfBytes(row.Snapshot.Bytes) : ""),
             new("Cluster", "CLUSTER", row => row.Snapshot.OtherCluster ?? "this"),
@@ -68,7 +68,7 @@ internal static class SnapshotCommands
         ];
         var hasOtherVolumes = rows.Exists(row => row.Volume != volume);
         new ListView<SnapshotRow>(columns, Array.FindAll(ShownColumns, name => hasOtherVolumes || name != "Volume"))
-            .Write(run, rows, row => BackupReport.ShortId(row.Snapshot.Id));
+            .Write(cli, rows, row => BackupReport.ShortId(row.Snapshot.Id));
         return ExitCode.Ok;
     }
 
@@ -80,14 +80,14 @@ internal static class SnapshotCommands
         _ => "",
     };
 
-    private static async Task<int> RestoreAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RestoreAsync(Invocation cli, CancellationToken ct)
     {
-        var volume = run.Arguments[0] is { Length: > 0 } name ? name : throw CliException.Usage("the name is empty");
+        var volume = cli.Arguments[0] is { Length: > 0 } name ? name : throw CliException.Usage("the name is empty");
         var request = new VolumeRestoreDto
         {
-            Repository = RepositoryFlags.Read(run), Node = run.Text("--node"), Snapshot = run.Text("--snapshot"),
-            From = run.Text("--from"), Command = RepositoryFlags.Command(run),
+            Repository = RepositoryFlags.Read(cli), Node = cli.Text("--node"), Snapshot = cli.Text("--snapshot"),
+            From = cli.Text("--from"), Command = RepositoryFlags.Command(cli),
         };
-        return await BackupProgress.FollowAsync(run, volume, await run.Api.RestoreVolumeAsync(volume, request, ct), ct);
+        return await BackupProgress.FollowAsync(cli, volume, await cli.Api.RestoreVolumeAsync(volume, request, ct), ct);
     }
 }

@@ -13,11 +13,11 @@ internal static class SnapshotLists
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
 
-    public static async Task<List<SnapshotRow>> ReadAsync(Invocation run, string volume, CancellationToken ct)
+    public static async Task<List<SnapshotRow>> ReadAsync(Invocation cli, string volume, CancellationToken ct)
     {
-        var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(run), Node = run.Text("--node") };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Timeout };
-        var (current, former) = await NamesAsync(run, volume, ct);
+        var query = new SnapshotQueryDto { Repository = RepositoryFlags.Read(cli), Node = cli.Text("--node") };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = Timeout };
+        var (current, former) = await NamesAsync(cli, volume, ct);
         List<SnapshotRow> rows = [];
         List<(string Name, CliException Error)> failures = [];
         foreach (var name in current.Concat(former))
@@ -36,24 +36,24 @@ internal static class SnapshotLists
             }
         }
         foreach (var (name, error) in failures)
-            run.Error.WriteLine($"Warning: the snapshots of {name} are not listed: {error.Message}");
+            cli.Error.WriteLine($"Warning: the snapshots of {name} are not listed: {error.Message}");
         return [.. rows.OrderBy(row => row.Snapshot.Time)];
     }
 
     /// <returns>the names under which backups are stored now, and those that an earlier policy may have used</returns>
     private static async Task<(string[] Current, string[] Former)> NamesAsync(
-        Invocation run, string volume, CancellationToken ct)
+        Invocation cli, string volume, CancellationToken ct)
     {
-        var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(run, volume, ct) : null;
+        var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(cli, volume, ct) : null;
         if (policy is { Members: "one" }) // the policy dumps only one replica, under the template's name
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
         if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);
-        var slotVolumes = (await run.Api.ListVolumesAsync(null, ct)).Select(candidate => candidate.Name)
+        var slotVolumes = (await cli.Api.ListVolumesAsync(null, ct)).Select(candidate => candidate.Name)
             .Where(name => SlotTemplates.Matches(volume, name)).ToArray();
         if (slotVolumes.Length > 0)
             return (slotVolumes, [volume]);
-        run.Error.WriteLine($"Warning: no volume matches {volume}, so only dumps of one member are listed. For other "
+        cli.Error.WriteLine($"Warning: no volume matches {volume}, so only dumps of one member are listed. For other "
             + "snapshots, give the name of their volume.");
         return ([volume], []);
     }

@@ -53,92 +53,92 @@ internal static class VolumeBackupCommand
         Flag.Text("--passphrase-file", "With --cluster: file with the passphrase that encrypts the state", "path"),
     ];
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var volume = RepositoryFlags.VolumeOrCluster(run);
+        var volume = RepositoryFlags.VolumeOrCluster(cli);
         // At most one kind of flag is allowed: one action, flags that start a backup, or flags that set the policy.
         string[] chosen =
         [
-            .. Actions.Where(run.IsOn), .. StartFlags.Where(run.IsOn).Take(1),
-            .. PolicyFlags().Select(flag => flag.Name).Where(run.IsGiven).Take(1),
+            .. Actions.Where(cli.IsOn), .. StartFlags.Where(cli.IsOn).Take(1),
+            .. PolicyFlags().Select(flag => flag.Name).Where(cli.IsGiven).Take(1),
         ];
         switch (chosen)
         {
             case [var first, var second, ..]:
                 throw CliException.Usage($"{first} and {second} cannot be combined");
             case [] or ["--detach" or "--accept"]:
-                var started = await run.Api.StartBackupAsync(volume, run.IsOn("--accept"), ct);
-                return await BackupProgress.FollowAsync(run, volume, started, ct);
+                var started = await cli.Api.StartBackupAsync(volume, cli.IsOn("--accept"), ct);
+                return await BackupProgress.FollowAsync(cli, volume, started, ct);
             case ["--show"]:
                 BackupReport.Write(
-                    run, await FindAsync(run, volume, ct), await run.Api.ListBackupRunsAsync(volume, ct), volume);
+                    cli, await FindAsync(cli, volume, ct), await cli.Api.ListBackupRunsAsync(volume, ct), volume);
                 return ExitCode.Ok;
             case ["--rm"]:
-                await run.Api.RemoveBackupPolicyAsync(volume, ct);
+                await cli.Api.RemoveBackupPolicyAsync(volume, ct);
                 break;
             case ["--cancel"]:
-                await BackupProgress.CancelAsync(run, volume, ct);
+                await BackupProgress.CancelAsync(cli, volume, ct);
                 break;
             default:
-                await SetPolicyAsync(run, volume, ct);
+                await SetPolicyAsync(cli, volume, ct);
                 break;
         }
-        run.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
+        cli.Out.WriteLine(volume.Length > 0 ? volume : "cluster");
         return ExitCode.Ok;
     }
 
-    public static Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct) =>
-        OptionalCall.TryAsync(() => run.Api.GetBackupPolicyAsync(volume, ct), e => e.ExitCode == ExitCode.NotFound);
+    public static Task<BackupPolicyDto?> FindAsync(Invocation cli, string volume, CancellationToken ct) =>
+        OptionalCall.TryAsync(() => cli.Api.GetBackupPolicyAsync(volume, ct), e => e.ExitCode == ExitCode.NotFound);
 
-    private static async Task SetPolicyAsync(Invocation run, string volume, CancellationToken ct)
+    private static async Task SetPolicyAsync(Invocation cli, string volume, CancellationToken ct)
     {
-        var stored = await FindAsync(run, volume, ct);
-        var policy = await ApplyFlagsAsync(run, volume, stored ?? new BackupPolicyDto(), ct);
+        var stored = await FindAsync(cli, volume, ct);
+        var policy = await ApplyFlagsAsync(cli, volume, stored ?? new BackupPolicyDto(), ct);
         var isCluster = volume.Length == 0;
-        if (run.IsGiven("--passphrase-file") || (isCluster && stored is null))
-            policy = policy with { Passphrase = Passphrase.ForNew(run) };
-        foreach (var warning in (await run.Api.SetBackupPolicyAsync(volume, policy, ct)).Warnings)
-            run.Error.WriteLine($"Warning: {warning}.");
+        if (cli.IsGiven("--passphrase-file") || (isCluster && stored is null))
+            policy = policy with { Passphrase = Passphrase.ForNew(cli) };
+        foreach (var warning in (await cli.Api.SetBackupPolicyAsync(volume, policy, ct)).Warnings)
+            cli.Error.WriteLine($"Warning: {warning}.");
         if (stored is null)
-            run.Error.WriteLine($"Keep the repository's password{(isCluster ? " and the passphrase" : "")} "
+            cli.Error.WriteLine($"Keep the repository's password{(isCluster ? " and the passphrase" : "")} "
                 + "outside the cluster. To test the policy, run this command again without its flags.");
     }
 
     /// <summary>A setting without a flag keeps its value, unless <c>--like</c> copies it from another policy.</summary>
     private static async Task<BackupPolicyDto> ApplyFlagsAsync(
-        Invocation run, string volume, BackupPolicyDto old, CancellationToken ct)
+        Invocation cli, string volume, BackupPolicyDto old, CancellationToken ct)
     {
-        var like = run.Text("--like");
+        var like = cli.Text("--like");
         if (like is "")
             throw CliException.Usage("--like is empty");
-        var basePolicy = like is null ? old : await run.Api.GetBackupPolicyAsync(like, ct);
-        var command = RepositoryFlags.Command(run);
-        var consistency = run.Choice("--consistency", "stop", "command", "live")
+        var basePolicy = like is null ? old : await cli.Api.GetBackupPolicyAsync(like, ct);
+        var command = RepositoryFlags.Command(cli);
+        var consistency = cli.Choice("--consistency", "stop", "command", "live")
             ?? (command is null ? old.Consistency : "command");
-        var schedule = run.Text("--schedule") ?? basePolicy.Schedule;
-        var members = run.Choice("--members", "all", "one");
+        var schedule = cli.Text("--schedule") ?? basePolicy.Schedule;
+        var members = cli.Choice("--members", "all", "one");
         if (members == "one")
-            await run.Api.RequireBackupFeatureAsync("--members one", ct);
-        var restore = run.Text("--restore-command") is { } text
-            ? run.Read("--restore-command", text, ShellWords.Split)
+            await cli.Api.RequireBackupFeatureAsync("--members one", ct);
+        var restore = cli.Text("--restore-command") is { } text
+            ? cli.Read("--restore-command", text, ShellWords.Split)
             : null;
         if (restore is [_, ..])
-            await run.Api.RequireBackupFeatureAsync("--restore-command", ct);
+            await cli.Api.RequireBackupFeatureAsync("--restore-command", ct);
         // The manager keeps a stored command that the request omits. A command inherited from the policy of a slot
         // template is not stored for this volume, so it must be sent.
         if (consistency == "command" && old.Volume != volume)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         return new BackupPolicyDto
         {
-            Repository = RepositoryFlags.Apply(run, basePolicy.Repository),
+            Repository = RepositoryFlags.Apply(cli, basePolicy.Repository),
             Consistency = consistency,
             Command = command,
             RestoreCommand = restore,
             Members = members,
-            MaxDowntime = run.Parse("--max-downtime", DurationSyntax.ParseNanoseconds)
+            MaxDowntime = cli.Parse("--max-downtime", DurationSyntax.ParseNanoseconds)
                 ?? (consistency == "stop" ? old.MaxDowntime : null),
             Schedule = schedule,
-            TimeZone = run.Text("--time-zone") ?? (schedule is { Length: > 0 } ? basePolicy.TimeZone : null),
+            TimeZone = cli.Text("--time-zone") ?? (schedule is { Length: > 0 } ? basePolicy.TimeZone : null),
             KeepLast = Count("--keep-last") ?? basePolicy.KeepLast,
             KeepHourly = Count("--keep-hourly") ?? basePolicy.KeepHourly,
             KeepDaily = Count("--keep-daily") ?? basePolicy.KeepDaily,
@@ -146,6 +146,6 @@ internal static class VolumeBackupCommand
             KeepMonthly = Count("--keep-monthly") ?? basePolicy.KeepMonthly,
         };
 
-        int? Count(string flag) => run.Count(flag) is { } count ? int.CreateSaturating(count) : null;
+        int? Count(string flag) => cli.Count(flag) is { } count ? int.CreateSaturating(count) : null;
     }
 }

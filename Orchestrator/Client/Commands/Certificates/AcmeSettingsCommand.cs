@@ -33,35 +33,35 @@ internal static class AcmeSettingsCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.Text("--acme-root") == "-" && run.Text("--acme-eab-key-file") == "-")
+        if (cli.Text("--acme-root") == "-" && cli.Text("--acme-eab-key-file") == "-")
             throw CliException.Usage("only one of --acme-root and --acme-eab-key-file can read standard input");
         var changes = new AcmeSettingsDto
         {
-            Directory = run.Text("--acme-directory"), Email = run.Text("--acme-email"),
-            Root = CredentialFile.ReadFlag(run, "--acme-root"),
-            EabKeyId = run.Text("--acme-eab-key-id"), EabKey = CredentialFile.ReadFlag(run, "--acme-eab-key-file"),
+            Directory = cli.Text("--acme-directory"), Email = cli.Text("--acme-email"),
+            Root = CredentialFile.ReadFlag(cli, "--acme-root"),
+            EabKeyId = cli.Text("--acme-eab-key-id"), EabKey = CredentialFile.ReadFlag(cli, "--acme-eab-key-file"),
         };
-        if (run.Has("--acme-dns-add") || run.Has("--acme-dns-rm"))
+        if (cli.Has("--acme-dns-add") || cli.Has("--acme-dns-rm"))
         {
-            changes.DnsAdd = run.ParseEach("--acme-dns-add", DnsDomainSyntax.Parse);
-            changes.DnsRemove = run.List("--acme-dns-rm");
+            changes.DnsAdd = cli.ParseEach("--acme-dns-add", DnsDomainSyntax.Parse);
+            changes.DnsRemove = cli.List("--acme-dns-rm");
             // Version 0.3 would ignore these fields.
-            if ((await run.Api.InspectAcmeAsync(ct)).Read().Dns is null)
+            if ((await cli.Api.InspectAcmeAsync(ct)).Read().Dns is null)
                 throw new CliException(ExitCode.Failed, "this manager is too old for DNS-01: upgrade the managers");
         }
         if (changes != new AcmeSettingsDto())
-            await run.Api.UpdateAcmeAsync(changes, ct);
-        var document = await run.Api.InspectAcmeAsync(ct);
-        if (run.Has("--acme-dns-add"))
-            WriteDnsAdvice(run, document.Read().Dns ?? []);
-        if (run.Has("--format"))
+            await cli.Api.UpdateAcmeAsync(changes, ct);
+        var document = await cli.Api.InspectAcmeAsync(ct);
+        if (cli.Has("--acme-dns-add"))
+            WriteDnsAdvice(cli, document.Read().Dns ?? []);
+        if (cli.Has("--format"))
         {
-            ObjectView.Write(run.Out, [document.Json], document.Schema, run.Text("--format"));
+            ObjectView.Write(cli.Out, [document.Json], document.Schema, cli.Text("--format"));
             return ExitCode.Ok;
         }
-        var (settings, text) = (document.Read(), new PrettyText(run.Out));
+        var (settings, text) = (document.Read(), new PrettyText(cli.Out));
         text.Line("Directory", settings.Directory);
         text.Line("Email", settings.Email);
         text.Line("Root", settings.Root is { Length: > 0 } ? "custom" : null);
@@ -71,14 +71,14 @@ internal static class AcmeSettingsCommand
         return ExitCode.Ok;
     }
 
-    private static void WriteDnsAdvice(Invocation run, IReadOnlyList<DnsDomainDto> domains)
+    private static void WriteDnsAdvice(Invocation cli, IReadOnlyList<DnsDomainDto> domains)
     {
-        run.Error.WriteLine("Install lego on every manager: the leader runs it for each order and renewal.");
+        cli.Error.WriteLine("Install lego on every manager: the leader runs it for each order and renewal.");
         foreach (var domain in domains)
         {
             var owner = domain.Secret.Split('/')[0];
             if (owner == TargetNamespaces.Default || domain.Namespaces.Contains(owner))
-                run.Error.WriteLine($"Warning: anyone who can deploy in namespace {owner} can read the DNS credentials "
+                cli.Error.WriteLine($"Warning: anyone who can deploy in namespace {owner} can read the DNS credentials "
                     + $"of {domain.Domain}. Keep them in a namespace of their own, and use secret=NAMESPACE/NAME.");
         }
     }

@@ -18,8 +18,8 @@ internal static class CertificateCommands
 
     public static CliCommand BuildInspect() => new(
         "certificate inspect", "Show the certificates of hosts, with the last error and the next attempt.",
-        (run, ct) => InspectRun.ShowAsync(
-            run, host => run.Api.InspectCertificateAsync(host, ct), certificate => Write(run, certificate)))
+        (cli, ct) => InspectRun.ShowAsync(
+            cli, host => cli.Api.InspectCertificateAsync(host, ct), certificate => Write(cli, certificate)))
     {
         Examples = ["swarmnet certificate inspect --pretty shop.example.com"],
         Names = CertificateClient.Kind,
@@ -29,25 +29,25 @@ internal static class CertificateCommands
     public static CliCommand BuildRenew() => new(
         "certificate renew",
         "Request new certificates now, or retry failed orders. The command does not wait for the result.",
-        (run, ct) => BatchRun.EchoEachAsync(run, host => run.Api.RenewCertificateAsync(host, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, host => cli.Api.RenewCertificateAsync(host, ct)))
     {
         Examples = ["swarmnet certificate renew shop.example.com"], Names = CertificateClient.Kind,
     };
 
     public static CliCommand BuildCa() => new(
         "certificate ca", "Print the root certificate of the internal CA, which signs for private domains.",
-        async (run, ct) =>
+        async (cli, ct) =>
         {
-            run.Out.WriteLine((await run.Api.ReadInternalCaAsync(ct)).Certificate);
+            cli.Out.WriteLine((await cli.Api.ReadInternalCaAsync(ct)).Certificate);
             return ExitCode.Ok;
         })
     {
         Examples = ["swarmnet certificate ca"],
     };
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        var errorLength = run.IsOn("--no-trunc") || run.Text("--format") == "json" ? int.MaxValue : MaxErrorLength;
+        var errorLength = cli.IsOn("--no-trunc") || cli.Text("--format") == "json" ? int.MaxValue : MaxErrorLength;
         new ListView<CertificateDto>(
             [
                 new("Host", "HOST", cert => cert.Host),
@@ -55,19 +55,19 @@ internal static class CertificateCommands
                 new("State", "STATE", cert => cert.State),
                 new("Issuer", "ISSUER", cert => cert.Issuer ?? ""),
                 new("Services", "SERVICES", cert => string.Join(", ", cert.Services)),
-                new("Expires", "EXPIRES", cert => Relative(cert.NotAfter, run.Now)),
+                new("Expires", "EXPIRES", cert => Relative(cert.NotAfter, cli.Now)),
                 new("NextAttempt", "NEXT RENEWAL",
-                    cert => cert.NextAttempt <= run.Now ? "now" : Relative(cert.NextAttempt, run.Now)),
+                    cert => cert.NextAttempt <= cli.Now ? "now" : Relative(cert.NextAttempt, cli.Now)),
                 new("Error", "ERROR", cert => TextFormat.Truncate(cert.Error ?? "", errorLength)),
             ],
             ["Host", "Source", "State", "Expires", "NextAttempt", "Error"])
-            .Write(run, await run.Api.ListCertificatesAsync(ct), cert => cert.Host);
+            .Write(cli, await cli.Api.ListCertificatesAsync(ct), cert => cert.Host);
         return ExitCode.Ok;
     }
 
-    private static void Write(Invocation run, CertificateDto certificate)
+    private static void Write(Invocation cli, CertificateDto certificate)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("Host", certificate.Host);
         text.Line("Source", certificate.Source);
         text.Line("State", certificate.State);

@@ -27,51 +27,51 @@ internal static class ClusterCertificate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (!run.IsOn("--rotate") && RotationFlags.FirstOrDefault(run.IsGiven) is { } flag)
+        if (!cli.IsOn("--rotate") && RotationFlags.FirstOrDefault(cli.IsGiven) is { } flag)
             throw CliException.Usage($"{flag} requires --rotate");
-        var swarm = await run.Api.GetSwarmAsync(ct);
-        if (run.IsOn("--rotate"))
+        var swarm = await cli.Api.GetSwarmAsync(ct);
+        if (cli.IsOn("--rotate"))
         {
-            await StartAsync(run, swarm, ct);
-            var down = await DownNodesAsync(run, ct);
-            if (run.IsOn("--detach"))
+            await StartAsync(cli, swarm, ct);
+            var down = await DownNodesAsync(cli, ct);
+            if (cli.IsOn("--detach"))
             {
-                ReportSkipped(run, down);
+                ReportSkipped(cli, down);
                 return ExitCode.Ok;
             }
-            swarm = await WaitAsync(run, swarm, ct);
-            Report(run, "The CA was rotated, and the join tokens have changed. Take a new backup.");
-            ReportSkipped(run, [.. down.Union(await DownNodesAsync(run, ct))]);
+            swarm = await WaitAsync(cli, swarm, ct);
+            Report(cli, "The CA was rotated, and the join tokens have changed. Take a new backup.");
+            ReportSkipped(cli, [.. down.Union(await DownNodesAsync(cli, ct))]);
         }
         else if (swarm.RootRotationInProgress)
-            Report(run, ProgressOf(swarm));
-        run.Out.WriteLine((swarm.TlsInfo.TrustRoot ?? "").TrimEnd('\n'));
+            Report(cli, ProgressOf(swarm));
+        cli.Out.WriteLine((swarm.TlsInfo.TrustRoot ?? "").TrimEnd('\n'));
         return ExitCode.Ok;
     }
 
-    private static Task StartAsync(Invocation run, SwarmDto swarm, CancellationToken ct)
+    private static Task StartAsync(Invocation cli, SwarmDto swarm, CancellationToken ct)
     {
         var config = swarm.Spec.CaConfig ??= new();
         config.ForceRotate++;
-        (config.SigningCaCert, config.SigningCaKey) = (ReadPem(run, "--ca-cert"), ReadPem(run, "--ca-key"));
-        if (run.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+        (config.SigningCaCert, config.SigningCaKey) = (ReadPem(cli, "--ca-cert"), ReadPem(cli, "--ca-key"));
+        if (cli.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
             config.NodeCertExpiry = expiry;
-        return run.Api.UpdateSwarmAsync(swarm, ct);
+        return cli.Api.UpdateSwarmAsync(swarm, ct);
     }
 
-    private static async Task<SwarmDto> WaitAsync(Invocation run, SwarmDto swarm, CancellationToken ct)
+    private static async Task<SwarmDto> WaitAsync(Invocation cli, SwarmDto swarm, CancellationToken ct)
     {
         var shown = "";
-        var poller = new Poller(run.Context.Clock, PollPeriod, line => Report(run, shown = line)) { Limit = WaitLimit };
+        var poller = new Poller(cli.Context.Clock, PollPeriod, line => Report(cli, shown = line)) { Limit = WaitLimit };
         var isComplete = await poller.UntilAsync(async () =>
         {
-            swarm = await run.Api.GetSwarmAsync(ct);
+            swarm = await cli.Api.GetSwarmAsync(ct);
             if (swarm is { RootRotationInProgress: false, RootRotationPendingNodes: null or [] })
                 return true;
             if (ProgressOf(swarm) != shown)
-                Report(run, shown = ProgressOf(swarm));
+                Report(cli, shown = ProgressOf(swarm));
             return false;
         }, ct);
         return isComplete ? swarm : throw new CliException(
@@ -79,29 +79,29 @@ internal static class ClusterCertificate
             "It continues in the background. \"swarmnet doctor\" names the nodes that it is waiting for.");
     }
 
-    private static async Task<string[]> DownNodesAsync(Invocation run, CancellationToken ct)
+    private static async Task<string[]> DownNodesAsync(Invocation cli, CancellationToken ct)
     {
         try
         {
             return
             [
-                .. (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
+                .. (await cli.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
                     .Select(node => $"{node.Description.Hostname} (node {node.Id})"),
             ];
         }
         catch (CliException e)
         {
-            run.Error.WriteLine($"Cannot list the nodes that the rotation skips because they are down: {e.Message}");
+            cli.Error.WriteLine($"Cannot list the nodes that the rotation skips because they are down: {e.Message}");
             return [];
         }
     }
 
-    private static void ReportSkipped(Invocation run, string[] nodes)
+    private static void ReportSkipped(Invocation cli, string[] nodes)
     {
         if (nodes.Length == 0)
             return;
-        run.Error.WriteLine($"Skipped while down: {string.Join(", ", nodes.Order(StringComparer.Ordinal))}");
-        run.Error.WriteLine("These nodes get a new certificate when they return. If the old CA key may have been "
+        cli.Error.WriteLine($"Skipped while down: {string.Join(", ", nodes.Order(StringComparer.Ordinal))}");
+        cli.Error.WriteLine("These nodes get a new certificate when they return. If the old CA key may have been "
             + "stolen, remove them with \"swarmnet node rm --force\" and join them again.");
     }
 
@@ -110,19 +110,19 @@ internal static class ClusterCertificate
             + (nodes.Count > MaxNamesShown ? " and others" : "")
         : "Rotating the CA";
 
-    private static void Report(Invocation run, string line)
+    private static void Report(Invocation cli, string line)
     {
-        if (!run.IsOn("--quiet"))
-            run.Error.WriteLine(line);
+        if (!cli.IsOn("--quiet"))
+            cli.Error.WriteLine(line);
     }
 
-    private static string? ReadPem(Invocation run, string flag)
+    private static string? ReadPem(Invocation cli, string flag)
     {
-        if (run.Text(flag) is not { } path)
+        if (cli.Text(flag) is not { } path)
             return null;
         try
         {
-            using var reader = new StreamReader(new MemoryStream(run.Context.ReadFile(path)));
+            using var reader = new StreamReader(new MemoryStream(cli.Context.ReadFile(path)));
             // An empty value would request a generated CA.
             return reader.ReadToEnd() is { Length: > 0 } text
                 ? text

@@ -29,63 +29,63 @@ internal static class ClusterInit
 
     private const string Force = "--force-new-cluster";
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var spec = new SwarmSpecDto();
-        await PrometheusFlags.RequireSupportAsync(run, ct);
-        await MemoryEvictionFlag.RequireSupportAsync(run, ct);
-        ClusterSettings.Apply(run, spec);
+        await PrometheusFlags.RequireSupportAsync(cli, ct);
+        await MemoryEvictionFlag.RequireSupportAsync(cli, ct);
+        ClusterSettings.Apply(cli, spec);
         var request = new SwarmInitDto
         {
-            ListenAddr = run.Text("--listen-addr"),
-            AdvertiseAddr = run.Text("--advertise-addr"),
-            DataPathAddr = run.Text("--data-path-addr"),
-            DataPathPort = Number(run, "--data-path-port"),
-            DefaultAddrPool = run.List("--default-addr-pool") is { Count: > 0 } pools
+            ListenAddr = cli.Text("--listen-addr"),
+            AdvertiseAddr = cli.Text("--advertise-addr"),
+            DataPathAddr = cli.Text("--data-path-addr"),
+            DataPathPort = Number(cli, "--data-path-port"),
+            DefaultAddrPool = cli.List("--default-addr-pool") is { Count: > 0 } pools
                 ? [.. pools.SelectMany(pool => pool.Split(','))]
                 : null,
-            SubnetSize = Number(run, "--default-addr-pool-mask-length"),
-            ForceNewCluster = run.IsOn(Force),
-            Availability = run.Choice("--availability", "active", "pause", "drain"),
+            SubnetSize = Number(cli, "--default-addr-pool-mask-length"),
+            ForceNewCluster = cli.IsOn(Force),
+            Availability = cli.Choice("--availability", "active", "pause", "drain"),
             Spec = spec,
             AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false,
         };
-        await UsageWeightsFlag.RequireSupportAsync(run, ct);
+        await UsageWeightsFlag.RequireSupportAsync(cli, ct);
         if (request.ForceNewCluster)
-            await WarnOfLeaderAsync(run, ct);
-        var id = await run.Api.InitSwarmAsync(request, ct);
+            await WarnOfLeaderAsync(cli, ct);
+        var id = await cli.Api.InitSwarmAsync(request, ct);
         if (request.ForceNewCluster)
         {
-            WriteForced(run.Error, id);
+            WriteForced(cli.Error, id);
             if (request.AutoLockManagers)
-                await UnlockKeyCommand.PrintAsync(run, ct);
+                await UnlockKeyCommand.PrintAsync(cli, ct);
             return ExitCode.Ok;
         }
-        run.Error.WriteLine($"This host is now a manager of a new cluster, as node {id}.");
-        run.Error.WriteLine();
-        await JoinTokenCommand.PrintAsync(run, JoinTokenCommand.Worker, ct);
-        run.Error.WriteLine();
+        cli.Error.WriteLine($"This host is now a manager of a new cluster, as node {id}.");
+        cli.Error.WriteLine();
+        await JoinTokenCommand.PrintAsync(cli, JoinTokenCommand.Worker, ct);
+        cli.Error.WriteLine();
         if (request.AutoLockManagers)
         {
-            await UnlockKeyCommand.PrintAsync(run, ct);
-            run.Error.WriteLine();
+            await UnlockKeyCommand.PrintAsync(cli, ct);
+            cli.Error.WriteLine();
         }
-        run.Error.WriteLine("Create a first service: swarmnet service create --name web --replicas 3 IMAGE");
+        cli.Error.WriteLine("Create a first service: swarmnet service create --name web --replicas 3 IMAGE");
         return ExitCode.Ok;
     }
 
     /// <summary>Returns 0, which selects the default, if the flag is not given.</summary>
-    private static uint Number(Invocation run, string flag) => (uint)Math.Min(run.Count(flag) ?? 0, uint.MaxValue);
+    private static uint Number(Invocation cli, string flag) => (uint)Math.Min(cli.Count(flag) ?? 0, uint.MaxValue);
 
     /// <summary>If the nodes can be listed, the managers have a quorum and forcing is unnecessary.</summary>
-    private static async Task WarnOfLeaderAsync(Invocation run, CancellationToken ct)
+    private static async Task WarnOfLeaderAsync(Invocation cli, CancellationToken ct)
     {
         try
         {
-            var nodes = await run.Api.ListNodesAsync(null, ct);
+            var nodes = await cli.Api.ListNodesAsync(null, ct);
             var managers = nodes.Where(node => node.ManagerStatus is not null).ToArray();
             if (managers.Length > 1 && managers.FirstOrDefault(node => node.ManagerStatus!.Leader) is { } leader)
-                run.Error.WriteLine($"Warning: the cluster has a leader, {leader.Description.Hostname}, and works "
+                cli.Error.WriteLine($"Warning: the cluster has a leader, {leader.Description.Hostname}, and works "
                     + "without --force-new-cluster. Forcing a new cluster disconnects the other managers.");
         }
         catch (CliException)

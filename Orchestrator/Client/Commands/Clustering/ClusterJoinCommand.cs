@@ -22,26 +22,26 @@ internal static class ClusterJoinCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.Text("--token") is not { Length: > 0 } token)
+        if (cli.Text("--token") is not { Length: > 0 } token)
             throw CliException.Usage(
                 "the join token is missing", "in \"swarmnet join\"",
                 "To get the full join command, run this on a manager: swarmnet join-token worker");
         var request = new SwarmJoinDto
         {
-            ListenAddr = run.Text("--listen-addr"),
-            AdvertiseAddr = run.Text("--advertise-addr"),
-            DataPathAddr = run.Text("--data-path-addr"),
-            RemoteAddrs = [run.Arguments[0]],
+            ListenAddr = cli.Text("--listen-addr"),
+            AdvertiseAddr = cli.Text("--advertise-addr"),
+            DataPathAddr = cli.Text("--data-path-addr"),
+            RemoteAddrs = [cli.Arguments[0]],
             JoinToken = token,
-            Availability = run.Choice("--availability", "active", "pause", "drain"),
+            Availability = cli.Choice("--availability", "active", "pause", "drain"),
         };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
         await api.JoinSwarmAsync(request, ct);
-        var info = await NameSearch.SwarmInfoAsync(run, ct);
+        var info = await NameSearch.SwarmInfoAsync(cli, ct);
         var role = info.ControlAvailable ? "manager" : "worker";
-        run.Error.WriteLine($"This host joined the cluster as a {role}, as node {info.NodeId}.");
+        cli.Error.WriteLine($"This host joined the cluster as a {role}, as node {info.NodeId}.");
         return ExitCode.Ok;
     }
 }

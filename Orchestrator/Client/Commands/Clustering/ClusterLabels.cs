@@ -42,31 +42,31 @@ internal static class ClusterLabels
     ];
 
     /// <returns>whether any setting was given</returns>
-    public static bool Apply(Invocation run, SwarmSpecDto spec)
+    public static bool Apply(Invocation cli, SwarmSpecDto spec)
     {
         var before = spec.Labels;
-        spec.Labels = OptionFlags.Apply(run, ServiceOptions.Strategy, spec.Labels);
-        UsageWeightsFlag.Apply(run, spec);
-        if (run.Parse("--overcommit", ParseOvercommit) is { } fraction)
+        spec.Labels = OptionFlags.Apply(cli, ServiceOptions.Strategy, spec.Labels);
+        UsageWeightsFlag.Apply(cli, spec);
+        if (cli.Parse("--overcommit", ParseOvercommit) is { } fraction)
             spec.Labels = KeyValues.With(
                 spec.Labels, $"{LabelNames.Overcommit}={fraction.ToString(CultureInfo.InvariantCulture)}");
-        ApplyTimeout(run, spec, Suspect, LabelNames.SuspectAfter);
-        ApplyTimeout(run, spec, Down, LabelNames.DownAfter);
-        ApplyTimeout(run, spec, Reschedule, LabelNames.RescheduleAfter);
-        spec.Labels = OptionFlags.Apply(run, ServiceOptions.VolumeFailover, spec.Labels);
-        if (run.Has(MemoryEvictionFlag.Name))
+        ApplyTimeout(cli, spec, Suspect, LabelNames.SuspectAfter);
+        ApplyTimeout(cli, spec, Down, LabelNames.DownAfter);
+        ApplyTimeout(cli, spec, Reschedule, LabelNames.RescheduleAfter);
+        spec.Labels = OptionFlags.Apply(cli, ServiceOptions.VolumeFailover, spec.Labels);
+        if (cli.Has(MemoryEvictionFlag.Name))
             spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.MemoryEviction}={(run.IsOn(MemoryEvictionFlag.Name) ? "true" : "false")}");
+                spec.Labels, $"{LabelNames.MemoryEviction}={(cli.IsOn(MemoryEvictionFlag.Name) ? "true" : "false")}");
         return !ReferenceEquals(before, spec.Labels);
     }
 
-    private static void ApplyTimeout(Invocation run, SwarmSpecDto spec, string flag, string label)
+    private static void ApplyTimeout(Invocation cli, SwarmSpecDto spec, string flag, string label)
     {
-        if (run.Text(flag) is not { } text)
+        if (cli.Text(flag) is not { } text)
             return;
         var value = flag == Reschedule && text == "never"
             ? text
-            : DurationSyntax.Format(run.Read(flag, text, DurationSyntax.ParseNanoseconds));
+            : DurationSyntax.Format(cli.Read(flag, text, DurationSyntax.ParseNanoseconds));
         spec.Labels = KeyValues.With(spec.Labels, $"{label}={value}");
     }
 

@@ -13,11 +13,11 @@ internal static class ClusterLeave
         Flags = [Flag.Switch("--force", "Leave even as a manager, which can lose quorum or the cluster state", "-f")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
-        await api.LeaveSwarmAsync(run.IsOn("--force"), ct);
-        run.Error.WriteLine("This host left the cluster.");
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
+        await api.LeaveSwarmAsync(cli.IsOn("--force"), ct);
+        cli.Error.WriteLine("This host left the cluster.");
         return ExitCode.Ok;
     }
 }

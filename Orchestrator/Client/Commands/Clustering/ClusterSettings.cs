@@ -16,20 +16,20 @@ internal static class ClusterSettings
     ];
 
     /// <returns>whether any setting was given</returns>
-    public static bool Apply(Invocation run, SwarmSpecDto spec)
+    public static bool Apply(Invocation cli, SwarmSpecDto spec)
     {
-        var isChanged = ClusterLabels.Apply(run, spec);
-        PrometheusFlags.Apply(run, spec);
-        if (run.Count("--task-history-limit") is { } limit)
+        var isChanged = ClusterLabels.Apply(cli, spec);
+        PrometheusFlags.Apply(cli, spec);
+        if (cli.Count("--task-history-limit") is { } limit)
             (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = (long)Math.Min(limit, long.MaxValue);
-        if (run.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
+        if (cli.Parse("--cert-expiry", DurationSyntax.ParseNanoseconds) is { } expiry)
             (spec.CaConfig ??= new()).NodeCertExpiry = expiry;
-        if (run.Parse("--dispatcher-heartbeat", DurationSyntax.ParseNanoseconds) is { } heartbeat)
+        if (cli.Parse("--dispatcher-heartbeat", DurationSyntax.ParseNanoseconds) is { } heartbeat)
             (spec.Dispatcher ??= new()).HeartbeatPeriod = heartbeat;
-        if (run.Count("--snapshot-interval") is { } interval)
+        if (cli.Count("--snapshot-interval") is { } interval)
             (spec.Raft ??= new()).SnapshotInterval = interval;
-        if (run.Has("--autolock"))
-            (spec.EncryptionConfig ??= new()).AutoLockManagers = run.IsOn("--autolock");
-        return isChanged || Options().Any(option => run.Has(option.Name));
+        if (cli.Has("--autolock"))
+            (spec.EncryptionConfig ??= new()).AutoLockManagers = cli.IsOn("--autolock");
+        return isChanged || Options().Any(option => cli.Has(option.Name));
     }
 }

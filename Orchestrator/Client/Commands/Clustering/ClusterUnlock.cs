@@ -10,22 +10,22 @@ internal static class ClusterUnlock
         Examples = ["swarmnet unlock", "swarmnet unlock < unlock-key.txt"],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         // Check the state first, so that the user is not prompted for a key that cannot be used.
-        switch ((await run.Api.GetInfoAsync(ct)).Swarm.LocalNodeState)
+        switch ((await cli.Api.GetInfoAsync(ct)).Swarm.LocalNodeState)
         {
             case "inactive":
                 throw new CliException(ExitCode.Failed, "This node is not part of a swarm");
             case not "locked":
                 throw new CliException(ExitCode.Conflict, "swarm is not locked");
         }
-        var key = (run.Context.ReadSecret("Please enter unlock key: ") ?? await ReadLineAsync(run, ct)).Trim();
+        var key = (cli.Context.ReadSecret("Please enter unlock key: ") ?? await ReadLineAsync(cli, ct)).Trim();
         if (key.Length == 0)
             throw CliException.Usage("no unlock key was given", fix: "Enter it at the prompt, or on standard input.");
         try
         {
-            await run.Api.UnlockSwarmAsync(key, ct);
+            await cli.Api.UnlockSwarmAsync(key, ct);
         }
         catch (CliException e) when (e.Status is 400 or 401)
         {
@@ -33,13 +33,13 @@ internal static class ClusterUnlock
                 "\"swarmnet unlock-key\" on a running manager shows the key, which starts with SWMKEY-1-.\n"
                 + "A manager that was offline during a key rotation needs the earlier key.");
         }
-        run.Error.WriteLine("This manager is unlocked.");
+        cli.Error.WriteLine("This manager is unlocked.");
         return ExitCode.Ok;
     }
 
-    private static async Task<string> ReadLineAsync(Invocation run, CancellationToken ct)
+    private static async Task<string> ReadLineAsync(Invocation cli, CancellationToken ct)
     {
-        using var reader = new StreamReader(run.Context.OpenInput());
+        using var reader = new StreamReader(cli.Context.OpenInput());
         return await reader.ReadLineAsync(ct) ?? "";
     }
 }

@@ -8,20 +8,20 @@ internal static class ClusterUpdate
         Flags = [.. ClusterSettings.Options()],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        await PrometheusFlags.RequireSupportAsync(run, ct);
-        await MemoryEvictionFlag.RequireSupportAsync(run, ct);
-        var swarm = await run.Api.GetSwarmAsync(ct);
-        if (!ClusterSettings.Apply(run, swarm.Spec))
+        await PrometheusFlags.RequireSupportAsync(cli, ct);
+        await MemoryEvictionFlag.RequireSupportAsync(cli, ct);
+        var swarm = await cli.Api.GetSwarmAsync(ct);
+        if (!ClusterSettings.Apply(cli, swarm.Spec))
             throw CliException.Usage("nothing to change", fix: "see all settings: swarmnet update --help");
-        await UsageWeightsFlag.RequireSupportAsync(run, ct);
-        await run.Api.UpdateSwarmAsync(swarm, ct);
-        run.Error.WriteLine(run.IsOn(MemoryEvictionFlag.Name)
+        await UsageWeightsFlag.RequireSupportAsync(cli, ct);
+        await cli.Api.UpdateSwarmAsync(swarm, ct);
+        cli.Error.WriteLine(cli.IsOn(MemoryEvictionFlag.Name)
             ? "Cluster updated. Tasks are evicted from nodes under memory pressure."
             : "Cluster updated. Tasks stay on their nodes, unless the change reduces a node's reservable capacity.");
-        if (run.IsOn("--autolock"))
-            await UnlockKeyCommand.PrintAsync(run, ct);
+        if (cli.IsOn("--autolock"))
+            await UnlockKeyCommand.PrintAsync(cli, ct);
         return ExitCode.Ok;
     }
 }

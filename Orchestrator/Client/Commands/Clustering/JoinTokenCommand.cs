@@ -18,43 +18,43 @@ internal static class JoinTokenCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var role = run.Arguments[0];
+        var role = cli.Arguments[0];
         if (role is not (Worker or Manager))
             throw CliException.Usage(
                 $"unknown role: {role}", "in \"swarmnet join-token\"", Suggestions.DidYouMean(role, [Worker, Manager])
                     ?? "Use worker or manager.");
-        if (run.IsOn("--rotate"))
+        if (cli.IsOn("--rotate"))
         {
-            var swarm = await run.Api.GetSwarmAsync(ct);
-            await run.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
-            run.Error.WriteLine($"The {role} join token was rotated.");
+            var swarm = await cli.Api.GetSwarmAsync(ct);
+            await cli.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
+            cli.Error.WriteLine($"The {role} join token was rotated.");
         }
-        if (!run.IsOn("--quiet"))
-            await PrintAsync(run, role, ct);
+        if (!cli.IsOn("--quiet"))
+            await PrintAsync(cli, role, ct);
         else
-            run.Out.WriteLine(TokenOf(await run.Api.GetSwarmAsync(ct), role));
+            cli.Out.WriteLine(TokenOf(await cli.Api.GetSwarmAsync(ct), role));
         return ExitCode.Ok;
     }
 
     /// <summary>Prints the join command to stdout, so that it can be piped, and the explanation to stderr.</summary>
-    public static async Task PrintAsync(Invocation run, string role, CancellationToken ct)
+    public static async Task PrintAsync(Invocation cli, string role, CancellationToken ct)
     {
-        var token = TokenOf(await run.Api.GetSwarmAsync(ct), role);
-        var self = await NameSearch.NodeAsync(run, NameSearch.Self, ct);
+        var token = TokenOf(await cli.Api.GetSwarmAsync(ct), role);
+        var self = await NameSearch.NodeAsync(cli, NameSearch.Self, ct);
         if (self.ManagerStatus?.Addr is not { Length: > 0 } address)
         {
-            run.Error.WriteLine(
+            cli.Error.WriteLine(
                 $"To add a {role}, use this token and a manager's address: swarmnet join --token TOKEN HOST:2377");
-            run.Out.WriteLine(token);
+            cli.Out.WriteLine(token);
             return;
         }
-        run.Error.WriteLine($"To add a {role}, run this on the other host:");
-        run.Error.WriteLine();
-        await run.Error.FlushAsync(ct);
-        run.Out.WriteLine($"    swarmnet join --token {token} {address}");
-        await run.Out.FlushAsync(ct);
+        cli.Error.WriteLine($"To add a {role}, run this on the other host:");
+        cli.Error.WriteLine();
+        await cli.Error.FlushAsync(ct);
+        cli.Out.WriteLine($"    swarmnet join --token {token} {address}");
+        await cli.Out.FlushAsync(ct);
     }
 
     private static string TokenOf(SwarmDto swarm, string role) =>

@@ -21,20 +21,20 @@ internal static class PrometheusFlags
     ];
 
     /// <summary>Versions before 0.3 would store the credentials as a label that every user can read.</summary>
-    public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
-        run.Has(Url) || run.Has(Credentials)
-            ? run.Api.RequireFormatAsync(AutoscaleOptions.Query.RequiredFormat, Url, ct)
+    public static Task RequireSupportAsync(Invocation cli, CancellationToken ct) =>
+        cli.Has(Url) || cli.Has(Credentials)
+            ? cli.Api.RequireFormatAsync(AutoscaleOptions.Query.RequiredFormat, Url, ct)
             : Task.CompletedTask;
 
-    public static void Apply(Invocation run, SwarmSpecDto spec)
+    public static void Apply(Invocation cli, SwarmSpecDto spec)
     {
-        if (run.Text(Url) is { } url)
+        if (cli.Text(Url) is { } url)
             spec.Labels = url.Length > 0
                 ? KeyValues.With(spec.Labels, $"{PrometheusLabels.Url}={url}")
                 : KeyValues.Without(spec.Labels, [PrometheusLabels.Url]);
-        if (run.Text(Credentials) is not { } path)
+        if (cli.Text(Credentials) is not { } path)
             return;
-        var credentials = path.Length == 0 ? "" : CredentialFile.ReadText(run.Context, path, Credentials);
+        var credentials = path.Length == 0 ? "" : CredentialFile.ReadText(cli.Context, path, Credentials);
         if (path.Length > 0 && credentials.Length == 0)
             throw CliException.Usage($"{Credentials}: {path} is empty", fix: "Write USER:PASSWORD or a token into it.");
         spec.Labels = KeyValues.With(spec.Labels, $"{PrometheusLabels.Credentials}={credentials}");

@@ -9,38 +9,38 @@ internal static class UnlockKeyCommand
         Flags = [Flag.Switch("--rotate", "Rotate the unlock key"), Flag.Quiet("Only print the key")],
     };
 
-    public static async Task PrintAsync(Invocation run, CancellationToken ct)
+    public static async Task PrintAsync(Invocation cli, CancellationToken ct)
     {
-        var key = await KeyAsync(run, ct);
-        run.Error.WriteLine("To unlock a manager after it restarts, run \"swarmnet unlock\" and enter this key:");
-        run.Error.WriteLine();
-        await run.Error.FlushAsync(ct);
-        run.Out.WriteLine($"    {key}");
-        await run.Out.FlushAsync(ct);
-        run.Error.WriteLine();
-        run.Error.WriteLine("Store the key outside the cluster. Without it, a restarted manager cannot be unlocked.");
+        var key = await KeyAsync(cli, ct);
+        cli.Error.WriteLine("To unlock a manager after it restarts, run \"swarmnet unlock\" and enter this key:");
+        cli.Error.WriteLine();
+        await cli.Error.FlushAsync(ct);
+        cli.Out.WriteLine($"    {key}");
+        await cli.Out.FlushAsync(ct);
+        cli.Error.WriteLine();
+        cli.Error.WriteLine("Store the key outside the cluster. Without it, a restarted manager cannot be unlocked.");
     }
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.IsOn("--rotate"))
+        if (cli.IsOn("--rotate"))
         {
-            var swarm = await run.Api.GetSwarmAsync(ct);
+            var swarm = await cli.Api.GetSwarmAsync(ct);
             if (swarm.Spec.EncryptionConfig?.AutoLockManagers != true)
                 throw AutolockIsOff("cannot rotate because autolock is not turned on");
-            await run.Api.RotateUnlockKeyAsync(swarm, ct);
-            run.Error.WriteLine(
+            await cli.Api.RotateUnlockKeyAsync(swarm, ct);
+            cli.Error.WriteLine(
                 "The unlock key was rotated. Keep the old key until all managers that are offline now are unlocked.");
         }
-        if (run.IsOn("--quiet"))
-            run.Out.WriteLine(await KeyAsync(run, ct));
+        if (cli.IsOn("--quiet"))
+            cli.Out.WriteLine(await KeyAsync(cli, ct));
         else
-            await PrintAsync(run, ct);
+            await PrintAsync(cli, ct);
         return ExitCode.Ok;
     }
 
-    private static async Task<string> KeyAsync(Invocation run, CancellationToken ct) =>
-        await run.Api.GetUnlockKeyAsync(ct) is { Length: > 0 } key ? key : throw AutolockIsOff("no unlock key is set");
+    private static async Task<string> KeyAsync(Invocation cli, CancellationToken ct) =>
+        await cli.Api.GetUnlockKeyAsync(ct) is { Length: > 0 } key ? key : throw AutolockIsOff("no unlock key is set");
 
     private static CliException AutolockIsOff(string message) =>
         new(ExitCode.Failed, message, fix: "Turn autolock on: swarmnet update --autolock=true");

@@ -14,8 +14,8 @@ internal static class ContextChanges
         Flags = [Flag.Switch("--force", "Replace an existing context of this name", "-f")],
     };
 
-    public static CliCommand BuildCreate() => new("context create", "Create a context.", (run, ct) =>
-        CreateAsync(run, ApplyFlags(run, new ClusterContext()), replace: false, ct))
+    public static CliCommand BuildCreate() => new("context create", "Create a context.", (cli, ct) =>
+        CreateAsync(cli, ApplyFlags(cli, new ClusterContext()), replace: false, ct))
     {
         Examples =
         [
@@ -55,24 +55,24 @@ internal static class ContextChanges
         Flag.Text("--description", "Description of the context"),
     ];
 
-    private static Task<int> ImportAsync(Invocation run, CancellationToken ct) => CreateAsync(
-        run, CredentialFile.Read(run.Context, run.Arguments[1], "swarmnet context import", ContextImport.Read),
-        run.IsOn("--force"), ct);
+    private static Task<int> ImportAsync(Invocation cli, CancellationToken ct) => CreateAsync(
+        cli, CredentialFile.Read(cli.Context, cli.Arguments[1], "swarmnet context import", ContextImport.Read),
+        cli.IsOn("--force"), ct);
 
-    private static async Task<int> CreateAsync(Invocation run, ClusterContext saved, bool replace, CancellationToken ct)
+    private static async Task<int> CreateAsync(Invocation cli, ClusterContext saved, bool replace, CancellationToken ct)
     {
-        var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
+        var (store, name) = (ContextStore.Of(cli.Context), cli.Arguments[0]);
         using var storeLock = await store.LockAsync(ct);
         if (!replace && store.Contains(name))
             throw new CliException(
                 ExitCode.Conflict, $"context {name} already exists", null,
                 "Change it with \"swarmnet context update\", or replace it with \"swarmnet context import --force\".");
         store.Write(name, store.Contains(name) ? saved with { Namespace = NamespaceOf(store, name) } : saved);
-        run.Out.WriteLine(name);
+        cli.Out.WriteLine(name);
         if (saved is { CaCertificate: not null, HasCredential: false })
-            run.Error.WriteLine(LoginRenewal.HintFor(name));
+            cli.Error.WriteLine(LoginRenewal.HintFor(name));
         if (store.Current() != name)
-            run.Error.WriteLine($"Make it the current context: swarmnet context use {name}");
+            cli.Error.WriteLine($"Make it the current context: swarmnet context use {name}");
         return ExitCode.Ok;
     }
 
@@ -89,18 +89,18 @@ internal static class ContextChanges
         }
     }
 
-    private static async Task<int> UpdateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
     {
-        var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
-        if (!Array.Exists(Settings(), flag => run.IsGiven(flag.Name)))
+        var (store, name) = (ContextStore.Of(cli.Context), cli.Arguments[0]);
+        if (!Array.Exists(Settings(), flag => cli.IsGiven(flag.Name)))
             throw CliException.Usage("nothing to update", null, "See: swarmnet context update --help");
         using var storeLock = await store.LockAsync(ct);
-        store.Write(name, ApplyFlags(run, store.Read(name)));
-        run.Out.WriteLine(name);
+        store.Write(name, ApplyFlags(cli, store.Read(name)));
+        cli.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 
-    private static ClusterContext ApplyFlags(Invocation run, ClusterContext saved)
+    private static ClusterContext ApplyFlags(Invocation cli, ClusterContext saved)
     {
         var (certificate, key, token) = (Content("--cert"), Content("--key"), Content("--token-file"));
         if (token is not null && (certificate ?? key) is not null)
@@ -111,12 +111,12 @@ internal static class ContextChanges
         {
             return (saved with
             {
-                Hosts = run.Has("--host")
-                    ? [.. run.List("--host").SelectMany(AddressSelection.SplitHosts)]
+                Hosts = cli.Has("--host")
+                    ? [.. cli.List("--host").SelectMany(AddressSelection.SplitHosts)]
                     : saved.Hosts,
                 CaCertificate = Content("--ca-cert") ?? saved.CaCertificate,
-                Description = run.Text("--description") ?? saved.Description,
-                Namespace = run.Text("--namespace") switch
+                Description = cli.Text("--description") ?? saved.Description,
+                Namespace = cli.Text("--namespace") switch
                 {
                     null => saved.Namespace,
                     "" => null,
@@ -127,41 +127,41 @@ internal static class ContextChanges
         catch (FormatException e)
         {
             throw CliException.Usage(
-                e.Message, $"in context {run.Arguments[0]}", "See: swarmnet context create --help");
+                e.Message, $"in context {cli.Arguments[0]}", "See: swarmnet context create --help");
         }
 
         string? Content(string flag) =>
-            run.Text(flag) is { } path ? CredentialFile.ReadText(run.Context, path, flag) : null;
+            cli.Text(flag) is { } path ? CredentialFile.ReadText(cli.Context, path, flag) : null;
     }
 
-    private static async Task<int> UseAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> UseAsync(Invocation cli, CancellationToken ct)
     {
-        var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
+        var (store, name) = (ContextStore.Of(cli.Context), cli.Arguments[0]);
         using var storeLock = await store.LockAsync(ct);
         if (name != ContextStore.Default)
             store.Read(name);
         store.Use(name);
-        run.Out.WriteLine(name);
+        cli.Out.WriteLine(name);
         foreach (var variable in (string[])[AddressSelection.ContextVariable, ApiAddress.Variable])
-            if (!string.IsNullOrEmpty(run.Context.Variable(variable)))
-                run.Error.WriteLine($"Warning: {variable} is set, and overrides the current context.");
+            if (!string.IsNullOrEmpty(cli.Context.Variable(variable)))
+                cli.Error.WriteLine($"Warning: {variable} is set, and overrides the current context.");
         return ExitCode.Ok;
     }
 
-    private static async Task<int> RemoveAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RemoveAsync(Invocation cli, CancellationToken ct)
     {
-        var store = ContextStore.Of(run.Context);
+        var store = ContextStore.Of(cli.Context);
         using var storeLock = await store.LockAsync(ct);
-        return await BatchRun.EachAsync(run, name =>
+        return await BatchRun.EachAsync(cli, name =>
         {
             if (name != ContextStore.Default && !store.Contains(name))
                 throw store.Missing(name);
             if (name != ContextStore.Default && store.Current() == name)
-                store.Use(run.IsOn("--force") ? ContextStore.Default : throw new CliException(
+                store.Use(cli.IsOn("--force") ? ContextStore.Default : throw new CliException(
                     ExitCode.Conflict, $"context {name} is the current context", null,
                     "Switch first with \"swarmnet context use\", or add --force."));
             store.Remove(name);
-            return run.Out.WriteLineAsync(name);
+            return cli.Out.WriteLineAsync(name);
         });
     }
 }

@@ -11,14 +11,14 @@ internal static class ContextListing
 {
     private static readonly string[] Shown = ["Name", "Current", "Hosts", "Namespace", "Credential", "Description"];
 
-    public static CliCommand BuildList() => new("context ls", "List the contexts.", (run, _) => List(run))
+    public static CliCommand BuildList() => new("context ls", "List the contexts.", (cli, _) => List(cli))
     {
         Examples = ["swarmnet context ls"], Flags = [Flag.Format(), Flag.Quiet("Only print names")],
     };
 
-    public static CliCommand BuildShow() => new("context show", "Print the name of the current context.", (run, _) =>
+    public static CliCommand BuildShow() => new("context show", "Print the name of the current context.", (cli, _) =>
     {
-        run.Out.WriteLine(Current(run));
+        cli.Out.WriteLine(Current(cli));
         return Task.FromResult(ExitCode.Ok);
     })
     {
@@ -26,24 +26,24 @@ internal static class ContextListing
     };
 
     public static CliCommand BuildInspect() => new(
-        "context inspect", "Show the details of contexts, without their secrets.", (run, _) => Inspect(run))
+        "context inspect", "Show the details of contexts, without their secrets.", (cli, _) => Inspect(cli))
     {
         Examples = ["swarmnet context inspect prod", "swarmnet context inspect --format '{{.CaCertificate}}'"],
         Usage = "[NAME...]", MaxArguments = CliCommand.Unlimited,
         Flags = [Flag.Format("json, or a template like '{{.Hosts}}'", "-f")],
     };
 
-    public static string Current(Invocation run) => new AddressSelection(run.Globals, run.Context).ContextName();
+    public static string Current(Invocation cli) => new AddressSelection(cli.Globals, cli.Context).ContextName();
 
-    private static Task<int> List(Invocation run)
+    private static Task<int> List(Invocation cli)
     {
-        List<string> names = [ContextStore.Default, .. ContextStore.Of(run.Context).Names()];
-        if (run.IsOn("--quiet"))
+        List<string> names = [ContextStore.Default, .. ContextStore.Of(cli.Context).Names()];
+        if (cli.IsOn("--quiet"))
         {
-            names.ForEach(run.Out.WriteLine);
+            names.ForEach(cli.Out.WriteLine);
             return Task.FromResult(ExitCode.Ok);
         }
-        var current = Current(run).Split(',');
+        var current = Current(cli).Split(',');
         new ListView<(string Name, ClusterContext Saved)>(
             [
                 new("Name", "NAME", row => row.Name),
@@ -53,16 +53,16 @@ internal static class ContextListing
                 new("Credential", "CREDENTIAL", row => CredentialOf(row.Saved)),
                 new("Description", "DESCRIPTION", row => row.Saved.Description ?? ""),
             ],
-            Shown).Write(run.Out, names.ConvertAll(name => (name, ReadOrDescribe(run, name))), run.Text("--format"));
+            Shown).Write(cli.Out, names.ConvertAll(name => (name, ReadOrDescribe(cli, name))), cli.Text("--format"));
         return Task.FromResult(ExitCode.Ok);
     }
 
-    private static Task<int> Inspect(Invocation run)
+    private static Task<int> Inspect(Invocation cli)
     {
-        var names = run.Arguments.Count > 0 ? run.Arguments : Current(run).Split(',');
+        var names = cli.Arguments.Count > 0 ? cli.Arguments : Current(cli).Split(',');
         ObjectView.Write(
-            run.Out, [.. names.Select(name => Describe(name, Read(run, name)))], TemplateSchema.Open,
-            run.Text("--format"));
+            cli.Out, [.. names.Select(name => Describe(name, Read(cli, name)))], TemplateSchema.Open,
+            cli.Text("--format"));
         return Task.FromResult(ExitCode.Ok);
     }
 
@@ -86,18 +86,18 @@ internal static class ContextListing
         _ => "",
     };
 
-    private static ClusterContext Read(Invocation run, string name) => name == ContextStore.Default
+    private static ClusterContext Read(Invocation cli, string name) => name == ContextStore.Default
         ? new ClusterContext
         {
-            Hosts = [run.Context.Variable(ApiAddress.Variable) is { Length: > 0 } host ? host : ApiAddress.Default],
+            Hosts = [cli.Context.Variable(ApiAddress.Variable) is { Length: > 0 } host ? host : ApiAddress.Default],
         }
-        : ContextStore.Of(run.Context).Read(name);
+        : ContextStore.Of(cli.Context).Read(name);
 
-    private static ClusterContext ReadOrDescribe(Invocation run, string name)
+    private static ClusterContext ReadOrDescribe(Invocation cli, string name)
     {
         try
         {
-            return Read(run, name);
+            return Read(cli, name);
         }
         catch (CliException e)
         {

@@ -30,23 +30,23 @@ internal static class ContextLogin
         Examples = ["swarmnet context logout prod"], Usage = "[NAME]", MaxArguments = 1,
     };
 
-    private static string NameOf(Invocation run) => run.Arguments is [var name] ? name : ContextListing.Current(run);
+    private static string NameOf(Invocation cli) => cli.Arguments is [var name] ? name : ContextListing.Current(cli);
 
-    private static async Task<int> LoginAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> LoginAsync(Invocation cli, CancellationToken ct)
     {
-        var (store, name) = (ContextStore.Of(run.Context), NameOf(run));
-        if (run.IsOn("--device") && run.Has("--port"))
+        var (store, name) = (ContextStore.Of(cli.Context), NameOf(cli));
+        if (cli.IsOn("--device") && cli.Has("--port"))
             throw CliException.Usage("--device and --port cannot be used together");
         var saved = RequireLoginPossible(name, store.Read(name));
-        using var client = new SignInClient(name, saved, run.Context.Clock);
-        var provider = ChooseProvider(run, await client.ListProvidersAsync(ct), saved.Login?.Provider);
-        using var deadline = new Deadline(LoginTimeout, run.Context.Clock, ct);
+        using var client = new SignInClient(name, saved, cli.Context.Clock);
+        var provider = ChooseProvider(cli, await client.ListProvidersAsync(ct), saved.Login?.Provider);
+        using var deadline = new Deadline(LoginTimeout, cli.Context.Clock, ct);
         SignInResultDto result;
         try
         {
-            result = await (run.IsOn("--device")
-                ? WithDeviceCodeAsync(run, client, provider, deadline.Token)
-                : WithBrowserAsync(run, client, provider, deadline.Token));
+            result = await (cli.IsOn("--device")
+                ? WithDeviceCodeAsync(cli, client, provider, deadline.Token)
+                : WithBrowserAsync(cli, client, provider, deadline.Token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -55,10 +55,10 @@ internal static class ContextLogin
         }
         using var storeLock = await store.LockAsync(ct);
         saved = RequireLoginPossible(name, store.Read(name));
-        store.Write(name, saved with { Login = SavedLogin.Of(provider, result, run.Now) });
-        run.Out.WriteLine($"Logged in as {result.User}");
+        store.Write(name, saved with { Login = SavedLogin.Of(provider, result, cli.Now) });
+        cli.Out.WriteLine($"Logged in as {result.User}");
         if (result.RefreshToken is null)
-            run.Error.WriteLine(
+            cli.Error.WriteLine(
                 $"The provider issued no refresh token, so the login ends in {result.Seconds / 60} minutes. "
                 + "Most providers issue one only if the client requests, and may use, the scope offline_access.");
         return ExitCode.Ok;
@@ -77,13 +77,13 @@ internal static class ContextLogin
         return saved;
     }
 
-    private static string ChooseProvider(Invocation run, IReadOnlyList<string> providers, string? last)
+    private static string ChooseProvider(Invocation cli, IReadOnlyList<string> providers, string? last)
     {
         if (providers.Count == 0)
             throw new CliException(
                 ExitCode.Failed, "this cluster has no identity provider for logins", null,
                 "An administrator adds one with: swarmnet identity-provider create");
-        return run.Choice("--provider", [.. providers])
+        return cli.Choice("--provider", [.. providers])
             ?? providers.FirstOrDefault(name => providers.Count == 1 || name == last)
             ?? throw CliException.Usage(
                 "this cluster has several identity providers", null,
@@ -91,15 +91,15 @@ internal static class ContextLogin
     }
 
     private static async Task<SignInResultDto> WithBrowserAsync(
-        Invocation run, SignInClient client, string provider, CancellationToken ct)
+        Invocation cli, SignInClient client, string provider, CancellationToken ct)
     {
-        using var listener = new RedirectListener((int?)run.Parse("--port", PublishSyntax.ParsePort) ?? 0);
+        using var listener = new RedirectListener((int?)cli.Parse("--port", PublishSyntax.ParsePort) ?? 0);
         var start = await client.StartAsync(provider, listener.Url, ct);
-        run.Error.WriteLine(run.Context.OpenInBrowser(start.Url)
+        cli.Error.WriteLine(cli.Context.OpenInBrowser(start.Url)
             ? "Continue in the browser. If none opens, use this URL:"
             : "Open this URL in a browser on this host, or run the command with --device:");
-        run.Error.WriteLine(start.Url);
-        var query = await listener.ReceiveAsync(start.State ?? "", run.Context.Clock, ct);
+        cli.Error.WriteLine(start.Url);
+        var query = await listener.ReceiveAsync(start.State ?? "", cli.Context.Clock, ct);
         if (query["code"] is not { } code)
             throw new CliException(ExitCode.Failed, TaskAccessCommands.Printable(
                 $"identity provider {provider} refused the login: {query["error"]} {query["error_description"]}"));
@@ -110,19 +110,19 @@ internal static class ContextLogin
     }
 
     private static async Task<SignInResultDto> WithDeviceCodeAsync(
-        Invocation run, SignInClient client, string provider, CancellationToken ct)
+        Invocation cli, SignInClient client, string provider, CancellationToken ct)
     {
         var start = await client.StartAsync(provider, redirectUri: null, ct);
-        run.Error.WriteLine($"Open this URL on any device, and enter or confirm the code {start.UserCode}:");
-        run.Error.WriteLine(start.Url);
+        cli.Error.WriteLine($"Open this URL on any device, and enter or confirm the code {start.UserCode}:");
+        cli.Error.WriteLine(start.Url);
         var interval = TimeSpan.FromSeconds(start.IntervalSeconds);
         while (true)
-            if (await Poller.RetryAsync(run.Context.Clock, run.Error.WriteLine, RedeemAsync, ct) is { } result)
+            if (await Poller.RetryAsync(cli.Context.Clock, cli.Error.WriteLine, RedeemAsync, ct) is { } result)
                 return result;
 
         async Task<SignInResultDto?> RedeemAsync()
         {
-            await Task.Delay(interval, run.Context.Clock, ct);
+            await Task.Delay(interval, cli.Context.Clock, ct);
             try
             {
                 var result = await client.RedeemAsync(
@@ -137,13 +137,13 @@ internal static class ContextLogin
         }
     }
 
-    private static async Task<int> LogoutAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> LogoutAsync(Invocation cli, CancellationToken ct)
     {
-        var (store, name) = (ContextStore.Of(run.Context), NameOf(run));
+        var (store, name) = (ContextStore.Of(cli.Context), NameOf(cli));
         using var storeLock = await store.LockAsync(ct);
         var saved = store.Read(name);
         store.Write(name, saved with { Login = null });
-        run.Out.WriteLine(saved.Login is null ? $"Context {name} has no login" : $"Logged out of context {name}");
+        cli.Out.WriteLine(saved.Login is null ? $"Context {name} has no login" : $"Logged out of context {name}");
         return ExitCode.Ok;
     }
 }

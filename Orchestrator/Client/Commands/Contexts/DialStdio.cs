@@ -11,15 +11,15 @@ internal static class DialStdio
             Examples = ["swarmnet system dial-stdio"],
         };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (!run.Context.OwnsProcess || run.Address.SocketPath is null)
+        if (!cli.Context.OwnsProcess || cli.Address.SocketPath is null)
             throw CliException.Usage("this command needs its own process and a unix:// address");
-        await using var daemon = ApiConnection.OpenRaw(run.Address);
-        await using var output = run.Context.OpenOutput();
+        await using var daemon = ApiConnection.OpenRaw(cli.Address);
+        await using var output = cli.Context.OpenOutput();
         // Either side ends the connection. A blocked read of standard input ends with the process.
         await Task.WhenAny(
-            StreamCopy.CopyAsync(daemon, output, ct), run.Context.OpenInput().CopyToAsync(daemon, ct));
+            StreamCopy.CopyAsync(daemon, output, ct), cli.Context.OpenInput().CopyToAsync(daemon, ct));
         return ExitCode.Ok;
     }
 }

@@ -18,28 +18,28 @@ internal static class DoctorCommand
         Flags = [Flag.Format("table or json", "-f")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var isJson = run.Choice("--format", "table", "json") == "json";
+        var isJson = cli.Choice("--format", "table", "json") == "json";
         // Suggested commands omit the default namespace. Add it if a flag or a remote credential may select another.
-        var selectsOther = run.Address is { Namespace: not null } or { Target: not null };
-        var hints = run.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
-        var findings = (await DiagnoseAsync(run, ct)).Select(finding => finding with
+        var selectsOther = cli.Address is { Namespace: not null } or { Target: not null };
+        var hints = cli.Hints with { Namespace = selectsOther ? TargetNamespaces.Default : null };
+        var findings = (await DiagnoseAsync(cli, ct)).Select(finding => finding with
         {
             What = hints.Apply(finding.What),
             Why = finding.Why is null ? null : hints.Apply(finding.Why),
             Fix = finding.Fix is null ? null : hints.Apply(finding.Fix),
         }).ToList();
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
+            cli.Out.WriteLine(JsonText.Indented(DoctorClient.ToJson(findings)));
         else
-            Write(run.Out, findings);
+            Write(cli.Out, findings);
         return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    private static async Task<IReadOnlyList<FindingDto>> DiagnoseAsync(Invocation run, CancellationToken ct)
+    private static async Task<IReadOnlyList<FindingDto>> DiagnoseAsync(Invocation cli, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
         try
         {
             return await api.ListFindingsAsync(ct);
@@ -54,7 +54,7 @@ internal static class DoctorCommand
                     Why = "this host cannot participate in a cluster without its daemon; running tasks continue",
                     Fix = e.Fix,
                 },
-                .. run.Address.SocketPath is not null ? await run.Context.CheckHost() : [],
+                .. cli.Address.SocketPath is not null ? await cli.Context.CheckHost() : [],
             ];
         }
     }

@@ -29,19 +29,19 @@ internal static class EventsCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var since = run.Text("--since");
-        var follower = new EventFollower(run)
+        var since = cli.Text("--since");
+        var follower = new EventFollower(cli)
         {
             Cursor = IsCursor(since) ? since : null,
-            Since = since is null || IsCursor(since) ? null : ParseTime(run, "--since", since),
-            Until = run.Text("--until") is { } until ? ParseTime(run, "--until", until) : null,
+            Since = since is null || IsCursor(since) ? null : ParseTime(cli, "--since", since),
+            Until = cli.Text("--until") is { } until ? ParseTime(cli, "--until", until) : null,
         };
-        var began = run.Now;
+        var began = cli.Now;
         var first = await follower.OpenAsync(ct);
-        follower.Since ??= ParseTime(run, "--since", $"{began.ToUnixTimeSeconds()}");
-        await new Poller(run.Context.Clock, ReconnectDelay).UntilAsync(async () =>
+        follower.Since ??= ParseTime(cli, "--since", $"{began.ToUnixTimeSeconds()}");
+        await new Poller(cli.Context.Clock, ReconnectDelay).UntilAsync(async () =>
         {
             try
             {
@@ -55,23 +55,23 @@ internal static class EventsCommand
             {
                 // The manager has stopped or is restarting.
             }
-            await run.Error.WriteLineAsync($"Lost the connection to {run.Address}; reconnecting.");
+            await cli.Error.WriteLineAsync($"Lost the connection to {cli.Address}; reconnecting.");
             return false;
         }, ct);
         return ExitCode.Ok;
     }
 
-    private static string ParseTime(Invocation run, string flag, string text) =>
-        run.Read(flag, text, value => TimeSyntax.ParseSince(value, run.Now));
+    private static string ParseTime(Invocation cli, string flag, string text) =>
+        cli.Read(flag, text, value => TimeSyntax.ParseSince(value, cli.Now));
 
     /// <summary>A cursor looks like <c>48123-0</c>, which matches no time format.</summary>
     private static bool IsCursor(string? text) =>
         text?.Split('-') is [{ Length: > 0 } index, { Length: > 0 } number] && (index + number).All(char.IsAsciiDigit);
 
-    private sealed class EventFollower(Invocation run)
+    private sealed class EventFollower(Invocation cli)
     {
-        private readonly string? _format = run.Text("--format");
-        private readonly string? _filters = FilterSyntax.ToJson(run.Filters());
+        private readonly string? _format = cli.Text("--format");
+        private readonly string? _filters = FilterSyntax.ToJson(cli.Filters());
 
         /// <summary>The cursor of the last printed event.</summary>
         public string? Cursor { get; set; }
@@ -82,7 +82,7 @@ internal static class EventsCommand
         public string? Until { get; init; }
 
         public Task<Stream> OpenAsync(CancellationToken ct) =>
-            run.Api.StreamEventsAsync(Cursor, Since, Until, _filters, ct);
+            cli.Api.StreamEventsAsync(Cursor, Since, Until, _filters, ct);
 
         public async Task PrintAsync(Stream events, CancellationToken ct)
         {
@@ -92,12 +92,12 @@ internal static class EventsCommand
                 var document = EventClient.Parse(line);
                 var evt = document.Read();
                 if (string.IsNullOrEmpty(_format))
-                    await run.Out.WriteLineAsync(Text(evt));
+                    await cli.Out.WriteLineAsync(Text(evt));
                 else if (_format == Json)
-                    await run.Out.WriteLineAsync(line);
+                    await cli.Out.WriteLineAsync(line);
                 else
-                    SingleView.Write(run.Out, document.Json, document.Schema, _format);
-                await run.Out.FlushAsync(ct);
+                    SingleView.Write(cli.Out, document.Json, document.Schema, _format);
+                await cli.Out.FlushAsync(ct);
                 Cursor = evt.Place ?? Cursor;
             }
         }

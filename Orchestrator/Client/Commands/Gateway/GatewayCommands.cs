@@ -12,10 +12,10 @@ internal static class GatewayCommands
     /// <summary>The time for nodes to bind the ports, and to report those that another program uses.</summary>
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(3);
 
-    public static CliCommand BuildInspect() => new("gateway inspect", "Show the gateway's settings.", async (run, ct) =>
+    public static CliCommand BuildInspect() => new("gateway inspect", "Show the gateway's settings.", async (cli, ct) =>
     {
-        var settings = await run.Api.InspectGatewayAsync(ct);
-        ObjectView.Write(run.Out, [settings.Json], settings.Schema, run.Text("--format"));
+        var settings = await cli.Api.InspectGatewayAsync(ct);
+        ObjectView.Write(cli.Out, [settings.Json], settings.Schema, cli.Text("--format"));
         return ExitCode.Ok;
     })
     {
@@ -44,45 +44,45 @@ internal static class GatewayCommands
         ],
     };
 
-    private static async Task<int> UpdateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
     {
-        var (trusted, peers) = (RangeEdit.Of(run, Trusted), RangeEdit.Of(run, ProxyProtocol));
-        var placement = PlacementEdit.Of(run);
+        var (trusted, peers) = (RangeEdit.Of(cli, Trusted), RangeEdit.Of(cli, ProxyProtocol));
+        var placement = PlacementEdit.Of(cli);
         if (trusted.IsEmpty && peers.IsEmpty && placement.IsEmpty)
             throw CliException.Usage("nothing to change: see swarmnet gateway update --help");
-        var settings = (await run.Api.InspectGatewayAsync(ct)).Read();
-        await run.Api.UpdateGatewayAsync(placement.Apply(settings) with
+        var settings = (await cli.Api.InspectGatewayAsync(ct)).Read();
+        await cli.Api.UpdateGatewayAsync(placement.Apply(settings) with
         {
             TrustedProxies = trusted.Apply(settings.TrustedProxies ?? []),
             ProxyProtocolPeers = peers.Apply(settings.ProxyProtocolPeers ?? []),
         }, ct);
         if (trusted.Added.Concat(peers.Added).Any(range => range.EndsWith("/0", StringComparison.Ordinal)))
-            run.Error.WriteLine("Warning: any client can now forge the address that allow-lists and rate limits see");
+            cli.Error.WriteLine("Warning: any client can now forge the address that allow-lists and rate limits see");
         if (!placement.IsEmpty)
-            await WarnAsync(run, ct);
+            await WarnAsync(cli, ct);
         return ExitCode.Ok;
     }
 
-    private static async Task WarnAsync(Invocation run, CancellationToken ct)
+    private static async Task WarnAsync(Invocation cli, CancellationToken ct)
     {
         // Only the last poll counts: earlier ones may show the reports of the former placement.
         IReadOnlyList<string> warnings = [];
-        await new Poller(run.Context.Clock, ReportTime / 3, run.Error.WriteLine) { Limit = ReportTime }.UntilAsync(
+        await new Poller(cli.Context.Clock, ReportTime / 3, cli.Error.WriteLine) { Limit = ReportTime }.UntilAsync(
             async () =>
             {
-                warnings = (await run.Api.InspectGatewayAsync(ct)).Read().Warnings ?? [];
+                warnings = (await cli.Api.InspectGatewayAsync(ct)).Read().Warnings ?? [];
                 return false;
             }, ct);
         foreach (var warning in warnings)
-            run.Error.WriteLine($"Warning: {warning}");
+            cli.Error.WriteLine($"Warning: {warning}");
     }
 
     private sealed record RangeEdit(string FlagName, string[] Added, string[] Removed)
     {
         public bool IsEmpty => Added.Length + Removed.Length == 0;
 
-        public static RangeEdit Of(Invocation run, string flag) =>
-            new(flag, Read(run, $"{flag}-add"), Read(run, $"{flag}-rm"));
+        public static RangeEdit Of(Invocation cli, string flag) =>
+            new(flag, Read(cli, $"{flag}-add"), Read(cli, $"{flag}-rm"));
 
         /// <summary>A mistyped removal is an error, because the range that was meant would stay trusted.</summary>
         public string[] Apply(IReadOnlyList<string> ranges) => Removed.Except(ranges).FirstOrDefault() is { } unknown
@@ -91,8 +91,8 @@ internal static class GatewayCommands
                 "See: swarmnet gateway inspect")
             : [.. ranges.Except(Removed).Union(Added)];
 
-        private static string[] Read(Invocation run, string flag) =>
-            [.. run.ParseEach(flag, text => text.Split(',').Select(ParseRange).ToArray()).SelectMany(ranges => ranges)];
+        private static string[] Read(Invocation cli, string flag) =>
+            [.. cli.ParseEach(flag, text => text.Split(',').Select(ParseRange).ToArray()).SelectMany(ranges => ranges)];
 
         private static string ParseRange(string text) => GatewayOptions.ParseCidr(text.Trim())
             ?? throw new FormatException("expected an IP address or a CIDR range such as 10.0.0.0/8");

@@ -17,9 +17,9 @@ internal sealed record PlacementEdit(uint? HttpPort, uint? HttpsPort, string[] A
         Flag.List("--constraint-rm", "Remove a constraint on the gateway's nodes", "constraint"),
     ];
 
-    public static PlacementEdit Of(Invocation run) => new(
-        Port(run, "--http-port"), Port(run, "--https-port"),
-        [.. run.List("--constraint-add")], [.. run.List("--constraint-rm")]);
+    public static PlacementEdit Of(Invocation cli) => new(
+        Port(cli, "--http-port"), Port(cli, "--https-port"),
+        [.. cli.List("--constraint-add")], [.. cli.List("--constraint-rm")]);
 
     public GatewaySettingsDto Apply(GatewaySettingsDto settings)
     {
@@ -36,9 +36,9 @@ internal sealed record PlacementEdit(uint? HttpPort, uint? HttpsPort, string[] A
         return settings with { HttpPort = HttpPort, HttpsPort = HttpsPort, Constraints = [.. constraints, .. Added] };
     }
 
-    private static uint? Port(Invocation run, string flag)
+    private static uint? Port(Invocation cli, string flag)
     {
-        if (run.Text(flag) is not { } text)
+        if (cli.Text(flag) is not { } text)
             return null;
         return ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
             ? port

@@ -20,10 +20,10 @@ internal static class RouteClient
         api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
 
     /// <summary>Versions before 0.4 always use the default ports.</summary>
-    public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation run, CancellationToken ct) =>
+    public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation cli, CancellationToken ct) =>
         await OptionalCall.TryAsync(
-            () => run.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct),
-            e => e.Status == 403 || LegacyErrors.IsUnknownRoute(e, run.Address)) ?? new GatewayPortsDto();
+            () => cli.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct),
+            e => e.Status == 403 || LegacyErrors.IsUnknownRoute(e, cli.Address)) ?? new GatewayPortsDto();
 
     public static Task UpdateGatewayAsync(this ApiClient api, GatewaySettingsDto settings, CancellationToken ct) =>
         api.PostAsync($"{Settings}/update", ApiBody.Of(settings, RouteJson.Wire.GatewaySettingsDto), ct);

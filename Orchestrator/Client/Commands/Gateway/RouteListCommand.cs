@@ -17,12 +17,12 @@ internal static class RouteListCommand
         Flags = [Flag.Format("table, json, or a template like '{{.Host}}'"), Flag.Quiet("Only print URLs")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var routes = await run.Api.ListRoutesAsync(run.Arguments is [var service] ? service : null, ct);
+        var routes = await cli.Api.ListRoutesAsync(cli.Arguments is [var service] ? service : null, ct);
         foreach (var route in routes.Where(route => route.Message is not null))
-            route.Message = run.Hints.Apply(route.Message!);
-        new ListView<RouteDto>(Columns(), Shown).Write(run, routes, route => route.Url);
+            route.Message = cli.Hints.Apply(route.Message!);
+        new ListView<RouteDto>(Columns(), Shown).Write(cli, routes, route => route.Url);
         return ExitCode.Ok;
     }
 

@@ -31,40 +31,40 @@ internal static class ServiceUrls
     /// <summary>Prints the URLs on standard error, with the reason for each that does not work yet.</summary>
     /// <param name="service">the service's name or ID if there is one spec; null to use the name in each spec</param>
     public static async Task ReportAsync(
-        Invocation run, IEnumerable<ServiceSpecDto> specs, string? service, CancellationToken ct)
+        Invocation cli, IEnumerable<ServiceSpecDto> specs, string? service, CancellationToken ct)
     {
         ServiceSpecDto[] sites = [.. specs.Where(spec => Of(spec).Length > 0)];
         var lists = await Task.WhenAll(
-            sites.Take(MaxLines).Select(spec => RoutesAsync(run, spec, service ?? spec.Name!, ct)));
+            sites.Take(MaxLines).Select(spec => RoutesAsync(cli, spec, service ?? spec.Name!, ct)));
         RouteDto[] routes = [.. lists.SelectMany(list => list)];
-        if (!run.IsOn("--quiet"))
-            WriteUrls(run, routes, sites.Sum(spec => Of(spec).Length));
-        else if (!run.IsOn("--detach"))
+        if (!cli.IsOn("--quiet"))
+            WriteUrls(cli, routes, sites.Sum(spec => Of(spec).Length));
+        else if (!cli.IsOn("--detach"))
             foreach (var route in routes.Where(NeedsCorrection).Take(MaxLines))
-                run.Error.WriteLine(run.Hints.Apply($"Warning: {route.Url} ({route.Status}: {route.Message})"));
+                cli.Error.WriteLine(cli.Hints.Apply($"Warning: {route.Url} ({route.Status}: {route.Message})"));
         var warnings = routes.Where(IsNodeProblem).Select(route => route.Message)
             .Concat(routes.SelectMany(route => route.Warnings ?? []));
         foreach (var warning in warnings.Distinct().Take(MaxLines))
-            run.Error.WriteLine(run.Hints.Apply($"Warning: {warning}"));
+            cli.Error.WriteLine(cli.Hints.Apply($"Warning: {warning}"));
     }
 
-    private static void WriteUrls(Invocation run, RouteDto[] routes, int total)
+    private static void WriteUrls(Invocation cli, RouteDto[] routes, int total)
     {
         // Without waiting, tasks and certificates are not expected to be ready.
-        var hasWaited = !run.IsOn("--detach");
+        var hasWaited = !cli.IsOn("--detach");
         foreach (var route in routes.Where(route => route.RedirectTo is null).Take(MaxLines))
         {
             if (IsNodeProblem(route))
-                run.Error.WriteLine($"URL: {route.Url} ({route.Status})");
+                cli.Error.WriteLine($"URL: {route.Url} ({route.Status})");
             else if (hasWaited && route.Message is not null)
-                run.Error.WriteLine(run.Hints.Apply($"URL: {route.Url} ({route.Status}: {route.Message})"));
+                cli.Error.WriteLine(cli.Hints.Apply($"URL: {route.Url} ({route.Status}: {route.Message})"));
             else
-                run.Error.WriteLine($"URL: {route.Url}");
+                cli.Error.WriteLine($"URL: {route.Url}");
         }
         if (total > MaxLines)
-            run.Error.WriteLine(run.Hints.Apply($"and {total - MaxLines} more: see swarmnet route ls"));
+            cli.Error.WriteLine(cli.Hints.Apply($"and {total - MaxLines} more: see swarmnet route ls"));
         if (hasWaited && routes.Any(route => route.Tls == "internal"))
-            run.Error.WriteLine("Clients must trust the internal CA: see swarmnet certificate ca");
+            cli.Error.WriteLine("Clients must trust the internal CA: see swarmnet certificate ca");
     }
 
     private static bool NeedsCorrection(RouteDto route) => route.Status
@@ -75,15 +75,15 @@ internal static class ServiceUrls
 
     /// <returns>the routes in the spec's order. An API error yields bare URLs, as the deployment succeeded</returns>
     private static async Task<RouteDto[]> RoutesAsync(
-        Invocation run, ServiceSpecDto spec, string service, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, string service, CancellationToken ct)
     {
         try
         {
-            if (!run.IsOn("--detach"))
-                await new Poller(run.Context.Clock, PollInterval) { Limit = PollLimit }.UntilAsync(async () =>
-                    (await run.Api.ListRoutesAsync(service, ct)).All(item => item.Status != RouteDto.PortUnknown), ct);
+            if (!cli.IsOn("--detach"))
+                await new Poller(cli.Context.Clock, PollInterval) { Limit = PollLimit }.UntilAsync(async () =>
+                    (await cli.Api.ListRoutesAsync(service, ct)).All(item => item.Status != RouteDto.PortUnknown), ct);
             var names = GatewayOptions.Domains.Read(spec.Labels).Select(GatewayOptions.NameOf).ToList();
-            var routes = await run.Api.DiagnoseRoutesAsync(service, ct);
+            var routes = await cli.Api.DiagnoseRoutesAsync(service, ct);
             return [.. routes.OrderBy(route => names.IndexOf(route.Host + route.Path.TrimEnd('/')))];
         }
         catch (CliException)

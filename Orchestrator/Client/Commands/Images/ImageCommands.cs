@@ -48,7 +48,7 @@ internal static class ImageCommands
 
     private static CliCommand BuildUntag() => new(
         "image untag", "Remove the tags of pushed images, so that they are resolved in a registry again.",
-        (run, ct) => BatchRun.EachAsync(run, image => UntagAsync(run, image, ct)))
+        (cli, ct) => BatchRun.EachAsync(cli, image => UntagAsync(cli, image, ct)))
     {
         Examples = ["swarmnet image untag shop/web:2"],
         Names = PushedImageClient.Kind,
@@ -66,18 +66,18 @@ internal static class ImageCommands
         ],
     };
 
-    private static async Task<int> PushAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> PushAsync(Invocation cli, CancellationToken ct)
     {
-        var tags = run.Arguments.Select(ImageSource.TagOf).Distinct().ToList();
-        var path = run.Text(Input);
+        var tags = cli.Arguments.Select(ImageSource.TagOf).Distinct().ToList();
+        var path = cli.Text(Input);
         if (path is "" || (path is null && tags.Count == 0))
             throw CliException.Usage("no image is specified", null, $"Name an image, or an archive with {Input} FILE.");
-        await RequireSupportAsync(run, ct);
+        await RequireSupportAsync(cli, ct);
         if (path is not null)
-            await PushAllAsync(ImageSource.FromArchiveAsync(run, path, tags, ct));
+            await PushAllAsync(ImageSource.FromArchiveAsync(cli, path, tags, ct));
         else
             foreach (var tag in tags)
-                await PushAllAsync(ImageSource.FromEngineAsync(run, tag, ct));
+                await PushAllAsync(ImageSource.FromEngineAsync(cli, tag, ct));
         return ExitCode.Ok;
 
         async Task PushAllAsync(Task<ImageSource> opening)
@@ -85,26 +85,26 @@ internal static class ImageCommands
             using var source = await opening;
             foreach (var (tag, image) in source.Images)
             {
-                run.Out.WriteLine(await new ImagePush(run, source.Archive, tag, image).RunAsync(run.List(Node), ct));
-                await run.Out.FlushAsync(ct);
+                cli.Out.WriteLine(await new ImagePush(cli, source.Archive, tag, image).RunAsync(cli.List(Node), ct));
+                await cli.Out.FlushAsync(ct);
             }
         }
     }
 
     /// <summary>Fails before a long build or export if the daemon is older than version 0.3.</summary>
-    public static async Task RequireSupportAsync(Invocation run, CancellationToken ct)
+    public static async Task RequireSupportAsync(Invocation cli, CancellationToken ct)
     {
-        if (await OptionalCall.TryAsync(() => run.Api.ListPushedImagesAsync(ct), e => e.Status == 404) is null)
+        if (await OptionalCall.TryAsync(() => cli.Api.ListPushedImagesAsync(ct), e => e.Status == 404) is null)
             throw new CliException(
                 ExitCode.Failed, "this daemon's version of swarmnet cannot push images", null, "Upgrade the managers.");
     }
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        var images = (await run.Api.ListPushedImagesAsync(ct))
+        var images = (await cli.Api.ListPushedImagesAsync(ct))
             .OrderBy(image => image.Name, NaturalOrder.Instance).ToList();
-        new ListView<PushedImageDto>(Columns(run.Now), Shown)
-            .Write(run, images, image => $"{image.Name}@{image.Digest}");
+        new ListView<PushedImageDto>(Columns(cli.Now), Shown)
+            .Write(cli, images, image => $"{image.Name}@{image.Digest}");
         return ExitCode.Ok;
     }
 
@@ -120,33 +120,33 @@ internal static class ImageCommands
         new("Hostnames", "HOSTNAMES", image => string.Join(',', image.Nodes)),
     ];
 
-    private static async Task UntagAsync(Invocation run, string image, CancellationToken ct)
+    private static async Task UntagAsync(Invocation cli, string image, CancellationToken ct)
     {
-        using var api = PushedImageClient.OpenLongRunning(run);
+        using var api = PushedImageClient.OpenLongRunning(cli);
         var results = await api.UntagImageAsync(ImageSource.TagOf(image), ct);
-        var problems = results.Count(node => NodeResults.WriteProblem(run, node));
+        var problems = results.Count(node => NodeResults.WriteProblem(cli, node));
         if (problems > 0)
             throw new CliException(
                 ExitCode.Failed, $"some nodes still have the tag {image}", null,
                 "Repeat the command when they are available, or remove them with swarmnet node rm.");
     }
 
-    private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> PruneAsync(Invocation cli, CancellationToken ct)
     {
-        var minAge = run.Parse(OlderThan, DurationSyntax.ParseNanoseconds) ?? 0;
-        if (!run.IsOn("--force"))
+        var minAge = cli.Parse(OlderThan, DurationSyntax.ParseNanoseconds) ?? 0;
+        if (!cli.IsOn("--force"))
             await Confirmation.PromptAsync(
-                run, "This removes unneeded images, including pushed images that no service uses yet. Continue?", ct);
-        using var api = PushedImageClient.OpenLongRunning(run);
-        var results = await api.PruneImagesAsync(run.List(Node), minAge / 1_000_000_000, ct);
+                cli, "This removes unneeded images, including pushed images that no service uses yet. Continue?", ct);
+        using var api = PushedImageClient.OpenLongRunning(cli);
+        var results = await api.PruneImagesAsync(cli.List(Node), minAge / 1_000_000_000, ct);
         foreach (var node in results)
         {
             foreach (var image in node.Removed ?? [])
-                run.Out.WriteLine($"{node.Hostname}: removed {image}");
-            NodeResults.WriteProblem(run, node);
+                cli.Out.WriteLine($"{node.Hostname}: removed {image}");
+            NodeResults.WriteProblem(cli, node);
         }
         if (results.All(node => node.Removed is null))
-            run.Error.WriteLine("No image was removed.");
+            cli.Error.WriteLine("No image was removed.");
         return results.Any(node => node.Error is not null) ? ExitCode.Failed : ExitCode.Ok;
     }
 }

@@ -5,7 +5,7 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Images;
 
 /// <summary>Sends one image to the nodes, each of which gets only the layers that it lacks.</summary>
-internal sealed class ImagePush(Invocation run, Stream archive, string tag, ArchivedImage image)
+internal sealed class ImagePush(Invocation cli, Stream archive, string tag, ArchivedImage image)
 {
     private const int MaxParallel = 4;
     private const int BarWidth = 20;
@@ -14,7 +14,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
 
     private readonly string _reference = $"{tag}@{image.Config.Digest}";
     private readonly Lock _lock = new();
-    private readonly bool _isQuiet = run.IsOn("--quiet");
+    private readonly bool _isQuiet = cli.IsOn("--quiet");
     private ProgressPrinter? _bar;
     private long _drawnAt;
     private long _sent;
@@ -28,13 +28,13 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
     /// <exception cref="CliException">a node failed, or none could take the image</exception>
     public async Task<string> RunAsync(IReadOnlyList<string> nodes, CancellationToken ct)
     {
-        using var api = PushedImageClient.OpenLongRunning(run);
+        using var api = PushedImageClient.OpenLongRunning(cli);
         var plan = await PlanAsync(api, nodes, ct);
         var results = plan.Nodes.ToArray();
         var sent = new long[results.Length];
         _total = results.Where(IsUsable).Sum(node => ImageTransfer.LengthOf(image, node.PresentLayers));
-        _bar = !_isQuiet && run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false }
-            ? ProgressPrinter.For(run.Context)
+        _bar = !_isQuiet && cli.Context is { ErrorIsTerminal: true, IsDumbTerminal: false }
+            ? ProgressPrinter.For(cli.Context)
             : null;
         await Parallel.ForAsync(
             0, results.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
@@ -45,8 +45,8 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
             });
         _bar?.Show(Array.Empty<string>());
         foreach (var (node, bytes) in results.Zip(sent))
-            if (!NodeResults.WriteProblem(run, node) && !_isQuiet)
-                run.Error.WriteLine($"{node.Hostname}: sent {image.Layers.Length - node.PresentLayers} of "
+            if (!NodeResults.WriteProblem(cli, node) && !_isQuiet)
+                cli.Error.WriteLine($"{node.Hostname}: sent {image.Layers.Length - node.PresentLayers} of "
                     + $"{image.Layers.Length} layers of {tag} ({Amounts.OfBytes(bytes)})");
         if (!results.Any(IsUsable))
             throw new CliException(ExitCode.Failed, $"no node received {tag}");
@@ -60,7 +60,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
     /// <exception cref="CliException">the manager would refuse the push</exception>
     public async Task CheckAsync(CancellationToken ct)
     {
-        using var api = PushedImageClient.OpenLongRunning(run);
+        using var api = PushedImageClient.OpenLongRunning(cli);
         await PlanAsync(api, [], ct);
     }
 
@@ -103,7 +103,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
 
     private void Advance(int bytes)
     {
-        var clock = run.Context.Clock;
+        var clock = cli.Context.Clock;
         lock (_lock)
         {
             _sent += bytes;
@@ -113,7 +113,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
             var filled = new string('=', (int)(BarWidth * _sent / _total));
             var line = $"[{filled,-BarWidth}] {Amounts.OfBytes(_sent)} of {Amounts.OfBytes(_total)}"
                 + (_sent < _total ? "" : ", unpacking") + $": {tag}";
-            _bar.Show([TextFormat.Truncate(line, Math.Max(run.Context.TerminalSize().Width - 1, 2))]);
+            _bar.Show([TextFormat.Truncate(line, Math.Max(cli.Context.TerminalSize().Width - 1, 2))]);
         }
     }
 }

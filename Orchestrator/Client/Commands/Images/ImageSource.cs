@@ -16,11 +16,11 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
             $"\"{image}\" is not a valid image name", null,
             "Use a lowercase NAME[:TAG] without a digest. To name an image: docker tag ID NAME:TAG");
 
-    public static Task<ImageSource> FromEngineAsync(Invocation run, string tag, CancellationToken ct) => ReadAsync(
+    public static Task<ImageSource> FromEngineAsync(Invocation cli, string tag, CancellationToken ct) => ReadAsync(
         $"the output of docker save {tag}",
-        () => SpoolAsync(run, async file =>
+        () => SpoolAsync(cli, async file =>
         {
-            if (await run.Context.RunDocker(new(["save", tag]), file, ct) != 0)
+            if (await cli.Context.RunDocker(new(["save", tag]), file, ct) != 0)
                 throw new CliException(
                     ExitCode.Failed, $"cannot read {tag} from the local Docker engine", null,
                     "Check the name with docker images, or push an archive with --input FILE.");
@@ -30,8 +30,8 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
     /// <param name="path">"-" for standard input</param>
     /// <param name="tags">empty for all named images</param>
     public static Task<ImageSource> FromArchiveAsync(
-        Invocation run, string path, IReadOnlyList<string> tags, CancellationToken ct) => ReadAsync(
-        path == "-" ? "the standard input" : path, () => OpenAsync(run, path, ct), images => Select(images, tags));
+        Invocation cli, string path, IReadOnlyList<string> tags, CancellationToken ct) => ReadAsync(
+        path == "-" ? "the standard input" : path, () => OpenAsync(cli, path, ct), images => Select(images, tags));
 
     private static async Task<ImageSource> ReadAsync(
         string origin, Func<Task<Stream>> open,
@@ -61,15 +61,15 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
     }
 
     /// <summary>Returns a seekable, uncompressed stream, because the manifest can be anywhere in the archive.</summary>
-    private static async Task<Stream> OpenAsync(Invocation run, string path, CancellationToken ct)
+    private static async Task<Stream> OpenAsync(Invocation cli, string path, CancellationToken ct)
     {
         var input = path == "-"
-            ? run.Context.OpenInput()
-            : run.Context.OpenFile(Path.GetFullPath(path, run.Context.Folder));
+            ? cli.Context.OpenInput()
+            : cli.Context.OpenFile(Path.GetFullPath(path, cli.Context.Folder));
         if (!input.CanSeek)
         {
             await using var piped = input;
-            input = await SpoolAsync(run, file => piped.CopyToAsync(file, ct));
+            input = await SpoolAsync(cli, file => piped.CopyToAsync(file, ct));
         }
         input.Position = 0;
         var isGzip = input.ReadByte() == 0x1f && input.ReadByte() == 0x8b;
@@ -77,12 +77,12 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
         if (!isGzip)
             return input;
         await using var gzip = new GZipStream(input, CompressionMode.Decompress);
-        return await SpoolAsync(run, file => gzip.CopyToAsync(file, ct));
+        return await SpoolAsync(cli, file => gzip.CopyToAsync(file, ct));
     }
 
-    private static async Task<Stream> SpoolAsync(Invocation run, Func<Stream, Task> fill)
+    private static async Task<Stream> SpoolAsync(Invocation cli, Func<Stream, Task> fill)
     {
-        var file = run.Context.CreateScratchFile();
+        var file = cli.Context.CreateScratchFile();
         try
         {
             await fill(file);

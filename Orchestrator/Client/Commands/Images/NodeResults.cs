@@ -3,12 +3,12 @@ namespace Orchestrator.Client.Commands.Images;
 internal static class NodeResults
 {
     /// <returns>whether the node was skipped or failed</returns>
-    public static bool WriteProblem(Invocation run, NodeImageResultDto node)
+    public static bool WriteProblem(Invocation cli, NodeImageResultDto node)
     {
         if (node.Skipped is not null)
-            run.Error.WriteLine($"{node.Hostname}: skipped: {node.Skipped}");
+            cli.Error.WriteLine($"{node.Hostname}: skipped: {node.Skipped}");
         if (node.Error is not null)
-            run.Error.WriteLine($"{node.Hostname}: failed: {node.Error}");
+            cli.Error.WriteLine($"{node.Hostname}: failed: {node.Error}");
         return node is not { Skipped: null, Error: null };
     }
 }

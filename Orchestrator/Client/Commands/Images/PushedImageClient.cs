@@ -13,8 +13,8 @@ internal static class PushedImageClient
         (await api.ListPushedImagesAsync(ct)).Where(image => image.TaggedAt is not null).Select(image => image.Name));
 
     /// <summary>A client with a long timeout, for calls that wait for disks. The manager times out first.</summary>
-    public static ApiClient OpenLongRunning(Invocation run) =>
-        new(run.Address, run.Context.Clock) { Timeout = TimeSpan.FromHours(2) };
+    public static ApiClient OpenLongRunning(Invocation cli) =>
+        new(cli.Address, cli.Context.Clock) { Timeout = TimeSpan.FromHours(2) };
 
     public static Task<IReadOnlyList<PushedImageDto>> ListPushedImagesAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync(Root, () => ClusterImageJson.Wire.IReadOnlyListPushedImageDto, ct);

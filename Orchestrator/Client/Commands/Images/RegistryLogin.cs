@@ -33,57 +33,57 @@ internal static class RegistryLogin
         MaxArguments = 1,
     };
 
-    private static async Task<int> LoginAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> LoginAsync(Invocation cli, CancellationToken ct)
     {
-        var registry = Registry(run);
-        var user = run.Text("--username") is { Length: > 0 } name
+        var registry = Registry(cli);
+        var user = cli.Text("--username") is { Length: > 0 } name
             ? name
             : throw CliException.Usage("a username is required", null, "Use: swarmnet login --username USER REGISTRY");
-        var store = new CredentialStore(run.Context);
+        var store = new CredentialStore(cli.Context);
         var credentials = new RegistryCredentials
         {
-            User = user, Password = await PasswordAsync(run, ct), Server = registry,
+            User = user, Password = await PasswordAsync(cli, ct), Server = registry,
         };
-        var token = await CheckAsync(run, credentials, ct);
+        var token = await CheckAsync(cli, credentials, ct);
         await store.SaveAsync(registry, token.Length == 0
             ? credentials
             : new RegistryCredentials { User = user, IdentityToken = token, Server = registry }, ct);
         if (store.FileOf(registry) is { } file)
-            run.Error.WriteLine($"Warning: the password is stored unencrypted in {file}. To protect it, configure a "
+            cli.Error.WriteLine($"Warning: the password is stored unencrypted in {file}. To protect it, configure a "
                 + "credential helper with credsStore in that file.");
-        run.Out.WriteLine("Login Succeeded");
+        cli.Out.WriteLine("Login Succeeded");
         return ExitCode.Ok;
     }
 
-    private static async Task<int> LogoutAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> LogoutAsync(Invocation cli, CancellationToken ct)
     {
-        var registry = Registry(run);
-        run.Out.WriteLine(await new CredentialStore(run.Context).RemoveAsync(registry, ct)
+        var registry = Registry(cli);
+        cli.Out.WriteLine(await new CredentialStore(cli.Context).RemoveAsync(registry, ct)
             ? $"Removed the credentials for {registry}"
             : $"Not logged in to {registry}");
         return ExitCode.Ok;
     }
 
-    private static string Registry(Invocation run)
+    private static string Registry(Invocation cli)
     {
-        var registry = run.Arguments.Count == 0 ? ImageName.DockerHub : RegistryCredentials.HostOf(run.Arguments[0]);
+        var registry = cli.Arguments.Count == 0 ? ImageName.DockerHub : RegistryCredentials.HostOf(cli.Arguments[0]);
         return ImageName.IsRegistry(registry)
             ? registry
             : throw CliException.Usage(
-                $"\"{run.Arguments[0]}\" is not a valid registry", null, "Example: registry.example.com:5000");
+                $"\"{cli.Arguments[0]}\" is not a valid registry", null, "Example: registry.example.com:5000");
     }
 
-    private static async Task<string> PasswordAsync(Invocation run, CancellationToken ct)
+    private static async Task<string> PasswordAsync(Invocation cli, CancellationToken ct)
     {
         string? password;
-        if (run.IsOn(FromInput))
+        if (cli.IsOn(FromInput))
         {
-            using var input = new StreamReader(run.Context.OpenInput());
+            using var input = new StreamReader(cli.Context.OpenInput());
             password = (await input.ReadToEndAsync(ct)).TrimEnd('\r', '\n');
         }
         else
         {
-            password = run.Context.ReadSecret("Password: ");
+            password = cli.Context.ReadSecret("Password: ");
         }
         return password is { Length: > 0 }
             ? password
@@ -93,11 +93,11 @@ internal static class RegistryLogin
 
     /// <summary>The daemon checks the login, because the nodes pull from the registry, not the client.</summary>
     /// <returns>an identity token to store instead of the password; empty if there is none</returns>
-    private static async Task<string> CheckAsync(Invocation run, RegistryCredentials credentials, CancellationToken ct)
+    private static async Task<string> CheckAsync(Invocation cli, RegistryCredentials credentials, CancellationToken ct)
     {
         try
         {
-            return (await run.Api.CheckLoginAsync(credentials, ct)).IdentityToken;
+            return (await cli.Api.CheckLoginAsync(credentials, ct)).IdentityToken;
         }
         catch (CliException e) when (e.Status is not null)
         {

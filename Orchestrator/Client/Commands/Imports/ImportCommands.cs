@@ -100,37 +100,37 @@ internal static class ImportCommands
         Flags = RollbackFlags,
     };
 
-    private static async Task<int> PlanAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> PlanAsync(Invocation cli, CancellationToken ct)
     {
-        using var import = new ImportRun(run, PlanFlags);
+        using var import = new ImportRun(cli, PlanFlags);
         var state = await import.ReadAsync(ct);
-        var objects = new ObjectPlan(state, NamedUnits(run));
-        var plans = CutoverPlan.For(state, NamedUnits(run) ?? state.Units);
+        var objects = new ObjectPlan(state, NamedUnits(cli));
+        var plans = CutoverPlan.For(state, NamedUnits(cli) ?? state.Units);
         foreach (var plan in plans)
-            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, objects.Labels.Count == 0, ct));
-        PlanText.Write(run.Out, state, objects, plans, NamedUnits(run) ?? state.Units);
+            plan.Findings.AddRange(await ManagerCheck.RunAsync(cli, state.New, plan, objects.Labels.Count == 0, ct));
+        PlanText.Write(cli.Out, state, objects, plans, NamedUnits(cli) ?? state.Units);
         return ExitCode.Ok;
     }
 
-    private static async Task<int> PrepareAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> PrepareAsync(Invocation cli, CancellationToken ct)
     {
-        using var import = new ImportRun(run, PrepareFlags);
+        using var import = new ImportRun(cli, PrepareFlags);
         var state = await import.ReadAsync(ct);
         await ObjectImport.RunAsync(
-            import, state, new ObjectPlan(state, NamedUnits(run)), CutoverPlan.GlobalFindings(state), ct);
+            import, state, new ObjectPlan(state, NamedUnits(cli)), CutoverPlan.GlobalFindings(state), ct);
         return ExitCode.Ok;
     }
 
-    private static async Task<int> CutOverAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> CutOverAsync(Invocation cli, CancellationToken ct)
     {
-        RequireSelection(run);
-        using var import = new ImportRun(run, CutoverFlags);
+        RequireSelection(cli);
+        using var import = new ImportRun(cli, CutoverFlags);
         var state = await import.ReadAsync(ct);
-        var units = NamedUnits(run) ?? [.. state.Units];
+        var units = NamedUnits(cli) ?? [.. state.Units];
         foreach (var unit in units.Where(state.IsMoved))
             import.Log($"{unit} is already in swarmnet.");
         var plans = CutoverPlan.For(state, units);
-        var objects = new ObjectPlan(state, NamedUnits(run));
+        var objects = new ObjectPlan(state, NamedUnits(cli));
         // A resumed cutover has already accepted its warnings, so only blockers can stop it.
         if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
@@ -139,7 +139,7 @@ internal static class ImportCommands
 
         state = await import.ReadAsync(ct);
         foreach (var plan in plans)
-            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, checksPlacement: true, ct));
+            plan.Findings.AddRange(await ManagerCheck.RunAsync(cli, state.New, plan, checksPlacement: true, ct));
         import.RequireAccepted(
             plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
         foreach (var group in plans)
@@ -151,7 +151,7 @@ internal static class ImportCommands
                 import.RequireAccepted(OpenFindings(plan), $"{plan.Title} has open points, so it was not stopped");
                 await new StackCutover(import, state.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
-                run.Error.WriteLine(
+                cli.Error.WriteLine(
                     $"To return to Swarm: swarmnet import rollback {import.SourceArguments} "
                     + string.Join(' ', plan.Units));
             }
@@ -162,33 +162,33 @@ internal static class ImportCommands
             plan.Findings.Where(finding => finding.Blocks || !plan.IsInProgress);
     }
 
-    private static async Task<int> RollBackAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RollBackAsync(Invocation cli, CancellationToken ct)
     {
-        RequireSelection(run);
-        using var import = new ImportRun(run, RollbackFlags);
+        RequireSelection(cli);
+        using var import = new ImportRun(cli, RollbackFlags);
         var state = await import.ReadAsync(ct);
-        await import.Old.RemoveReadersAsync(ct);
-        var plan = new SwarmRollbackPlan(state, NamedUnits(run) ?? [.. state.Units]);
+        await import.Old.RemoveSecretReadersAsync(ct);
+        var plan = new SwarmRollbackPlan(state, NamedUnits(cli) ?? [.. state.Units]);
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
         import.RequireAccepted(
             plan.Findings.Where(finding => finding.Blocks || plan.ServicesToRemove.Count > 0),
             "the rollback has open points, so nothing was changed");
-        foreach (var unit in run.Arguments.Except(plan.Units))
+        foreach (var unit in cli.Arguments.Except(plan.Units))
             import.Log($"{unit} is not cut over.");
         if (plan.Services.Count == 0)
             return ExitCode.Ok;
         foreach (var note in plan.Findings.Where(finding => finding.Risk is null))
-            run.Error.WriteLine(note);
+            cli.Error.WriteLine(note);
         await new SwarmRollback(import, state.Old, plan).RunAsync(ct);
         import.Log($"Back in Swarm: {string.Join(", ", plan.Units)}");
         return ExitCode.Ok;
     }
 
-    private static IReadOnlyList<string>? NamedUnits(Invocation run) => run.Arguments.Count > 0 ? run.Arguments : null;
+    private static IReadOnlyList<string>? NamedUnits(Invocation cli) => cli.Arguments.Count > 0 ? cli.Arguments : null;
 
-    private static void RequireSelection(Invocation run)
+    private static void RequireSelection(Invocation cli)
     {
-        if (run.IsOn(All) == run.Arguments.Count > 0)
+        if (cli.IsOn(All) == cli.Arguments.Count > 0)
             throw CliException.Usage($"name the stacks, or use {All}, but not both");
     }
 }

@@ -24,22 +24,22 @@ internal sealed class ImportRun : IDisposable
     private readonly HashSet<string> _givenFlags;
 
     /// <param name="flags">the command's flags; reading any other flag would throw</param>
-    public ImportRun(Invocation run, IEnumerable<Option> flags)
+    public ImportRun(Invocation cli, IEnumerable<Option> flags)
     {
-        (Run, _givenFlags) = (run, [.. flags.Select(flag => flag.Name).Where(run.IsGiven)]);
-        if (run.Address.Namespace is not (null or "default"))
+        (Cli, _givenFlags) = (cli, [.. flags.Select(flag => flag.Name).Where(cli.IsGiven)]);
+        if (cli.Address.Namespace is not (null or "default"))
             throw CliException.Usage(
                 "a swarm can be imported only into the default namespace", null,
                 "Other namespaces add a prefix to the names of volumes, so tasks would not find their data.");
         if (List(AcceptFlag).Except(ImportRisks.All).FirstOrDefault() is { } unknown)
             throw CliException.Usage(
                 $"{AcceptFlag} {unknown}: unknown warning", null, "The plan shows the value next to each warning.");
-        Timeout = (_givenFlags.Contains("--timeout") ? ConvergenceOptions.Timeout(run) : null) ?? DefaultTimeout;
-        var from = run.Text(FromFlag) ?? throw CliException.Usage(
+        Timeout = (_givenFlags.Contains("--timeout") ? ConvergenceOptions.Timeout(cli) : null) ?? DefaultTimeout;
+        var from = cli.Text(FromFlag) ?? throw CliException.Usage(
             $"{FromFlag} is required", null, $"On a manager of the old swarm: {FromFlag} unix:///var/run/docker.sock");
         Old = new OldSwarmClient(
-            new AddressSelection(run.Globals, run.Context).OfEngine(from, run.Text(CertificatesFlag), FromFlag),
-            run.Context.Clock);
+            new AddressSelection(cli.Globals, cli.Context).OfEngine(from, cli.Text(CertificatesFlag), FromFlag),
+            cli.Context.Clock);
     }
 
     public static IEnumerable<Option> ConnectionFlags =>
@@ -50,7 +50,7 @@ internal sealed class ImportRun : IDisposable
             + "Docker's, if DOCKER_TLS_VERIFY is set)", "path"),
     ];
 
-    public Invocation Run { get; }
+    public Invocation Cli { get; }
 
     public OldSwarmClient Old { get; }
 
@@ -58,13 +58,13 @@ internal sealed class ImportRun : IDisposable
     public TimeSpan Timeout { get; }
 
     /// <summary>The flags that a suggested command needs in order to reach the same swarm.</summary>
-    public string SourceArguments => $"{FromFlag} {Run.Text(FromFlag)}"
-        + (Run.Text(CertificatesFlag) is { } path ? $" {CertificatesFlag} {path}" : "");
+    public string SourceArguments => $"{FromFlag} {Cli.Text(FromFlag)}"
+        + (Cli.Text(CertificatesFlag) is { } path ? $" {CertificatesFlag} {path}" : "");
 
     public async Task<ImportState> ReadAsync(CancellationToken ct)
     {
         var old = await Old.ReadAsync(ct);
-        var cluster = await Run.Api.ReadClusterAsync(
+        var cluster = await Cli.Api.ReadClusterAsync(
             old.Services.Select(service => service.Spec.TaskTemplate!.ContainerSpec!.Image).OfType<string>(), ct);
         if (cluster.Nodes.Any(node => node.Id == old.NodeId))
             throw CliException.Usage($"{FromFlag} names this swarmnet cluster", null, "Name Docker's own socket.");
@@ -72,10 +72,10 @@ internal sealed class ImportRun : IDisposable
         {
             AssumedDown = List(AssumeDownFlag).ToHashSet(),
             VolumeChoices = _givenFlags.Contains(VolumeFlag)
-                ? Run.Map(VolumeFlag)!
+                ? Cli.Map(VolumeFlag)!
                 : ImmutableDictionary<string, string>.Empty,
         };
-        state.RequireUnits(Run.Arguments);
+        state.RequireUnits(Cli.Arguments);
         var volumes = old.Services.SelectMany(service => TaskStorage.Of(service, cluster))
             .Where(storage => storage.Kind == StorageKind.Local).Select(storage => storage.Name);
         return state.VolumeChoices.Keys.Except(volumes).FirstOrDefault() is { } unused
@@ -98,8 +98,8 @@ internal sealed class ImportRun : IDisposable
 
     public void Log(string line)
     {
-        Run.Out.WriteLine(line);
-        Run.Out.Flush();
+        Cli.Out.WriteLine(line);
+        Cli.Out.Flush();
     }
 
     /// <param name="goal">printed after "waiting for"</param>
@@ -109,7 +109,7 @@ internal sealed class ImportRun : IDisposable
     {
         Log($"Waiting for {goal}");
         List<string> reasons = [];
-        var poller = new Poller(Run.Context.Clock, PollInterval, Run.Error.WriteLine) { Limit = Timeout };
+        var poller = new Poller(Cli.Context.Clock, PollInterval, Cli.Error.WriteLine) { Limit = Timeout };
         if (!await poller.UntilAsync(async () => (reasons = [.. (await waitReasons(ct)).Take(MaxReasons)]) is [], ct))
             throw new CliException(ExitCode.NotConverged, $"timed out waiting for {goal}", string.Join('\n', reasons));
     }
@@ -132,7 +132,7 @@ internal sealed class ImportRun : IDisposable
         }
         catch (OperationCanceledException)
         {
-            Run.Error.WriteLine($"Interrupted: the services may be stopped in both systems.\n{recovery}");
+            Cli.Error.WriteLine($"Interrupted: the services may be stopped in both systems.\n{recovery}");
             throw;
         }
     }
@@ -140,5 +140,5 @@ internal sealed class ImportRun : IDisposable
     public void Dispose() => Old.Dispose();
 
     private IEnumerable<string> List(string flag) =>
-        (_givenFlags.Contains(flag) ? Run.List(flag) : []).SelectMany(text => text.Split(','));
+        (_givenFlags.Contains(flag) ? Cli.List(flag) : []).SelectMany(text => text.Split(','));
 }

@@ -19,14 +19,14 @@ internal static class ManagerCheck
 
     /// <param name="checksPlacement">false while node labels are still to be copied</param>
     public static async Task<List<ImportFinding>> RunAsync(
-        Invocation run, NewCluster cluster, CutoverPlan plan, bool checksPlacement, CancellationToken ct)
+        Invocation cli, NewCluster cluster, CutoverPlan plan, bool checksPlacement, CancellationToken ct)
     {
         var findings = new List<ImportFinding>();
         foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
         {
             try
             {
-                await CheckAsync(run, cluster, move, checksPlacement, findings, ct);
+                await CheckAsync(cli, cluster, move, checksPlacement, findings, ct);
             }
             catch (CliException e) when (e.Status is 400 or 403 or 404 or 409 or 501)
             {
@@ -37,15 +37,15 @@ internal static class ManagerCheck
     }
 
     private static async Task CheckAsync(
-        Invocation run, NewCluster cluster, ServiceMove move, bool checksPlacement, List<ImportFinding> findings,
+        Invocation cli, NewCluster cluster, ServiceMove move, bool checksPlacement, List<ImportFinding> findings,
         CancellationToken ct)
     {
         var (subject, runningInSwarm) = ($"service {move.Old.Name}", move.Record.Running);
         var spec = WithoutMissingReferences(move, cluster);
-        var placement = await run.Api.PlanPlacementAsync(spec, ct); // also validates the spec with its real mounts
+        var placement = await cli.Api.PlanPlacementAsync(spec, ct); // also validates the spec with its real mounts
         // Once the service has left Swarm, swarmnet knows the nodes of its volumes and needs no constraint.
         if (move.DataHosts.Count > 0 && !move.Old.HasLeftSwarm)
-            placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
+            placement = await cli.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
         if (!checksPlacement)
             return;
         var spreadsFurther = move.Old.IsGlobal && placement.Tasks > runningInSwarm;
@@ -56,7 +56,7 @@ internal static class ManagerCheck
             return;
         // Check each host too: all tasks might fit on only some of the hosts, where they would share a volume.
         foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && runningInSwarm > 0))
-            if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } rejected)
+            if (await cli.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } rejected)
                 findings.Add(ImportFinding.Blocker(
                     subject, $"no task fits on {host}, where some of its data is: {rejected.Next.Reason}"));
         var desired = move.Old.IsGlobal ? runningInSwarm : placement.Tasks;

@@ -19,7 +19,7 @@ internal static class ObjectImport
         var secretData = sources.ReadFiles(state.Old);
         var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!))
             .ToLookup(sources.CanRead);
-        await import.Old.RemoveReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
+        await import.Old.RemoveSecretReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
         import.RequireAccepted(
             [
                 .. others, .. plan.Findings,
@@ -28,7 +28,7 @@ internal static class ObjectImport
             ],
             "the import has open points, so nothing was changed");
         foreach (var secret in missingByReadability[false])
-            import.Run.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
+            import.Cli.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
         if (missingByReadability[true].ToList() is [_, ..] unread)
             foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, unread, ct))
                 secretData[name] = value;
@@ -38,7 +38,7 @@ internal static class ObjectImport
     private static async Task ApplyAsync(
         ImportRun import, ObjectPlan plan, Dictionary<string, byte[]> secretData, CancellationToken ct)
     {
-        var api = import.Run.Api;
+        var api = import.Cli.Api;
         foreach (var (node, added) in plan.Labels)
         {
             import.Log($"Labeling node {NameSearch.NameOf(node)}");
@@ -49,18 +49,18 @@ internal static class ObjectImport
         {
             import.Log($"Creating network {network.Name}");
             if ((await api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
-                import.Run.Error.WriteLine($"Warning: {warning}");
+                import.Cli.Error.WriteLine($"Warning: {warning}");
         }
         foreach (var config in plan.Configs)
         {
             import.Log($"Creating config {config.Name}");
-            await api.CreateFileAsync(TaskFileClient.Config, config, ct);
+            await api.CreateFileAsync(SecretOrConfigClient.Config, config, ct);
         }
         foreach (var secret in plan.Secrets.Select(item => item.Spec).Where(item => secretData.ContainsKey(item.Name!)))
         {
             import.Log($"Creating secret {secret.Name}");
             await api.CreateFileAsync(
-                TaskFileClient.Secret, secret with { Data = secretData[secret.Name!], Driver = null }, ct);
+                SecretOrConfigClient.Secret, secret with { Data = secretData[secret.Name!], Driver = null }, ct);
         }
     }
 
@@ -73,7 +73,7 @@ internal static class ObjectImport
         foreach (var secret in state.New.Secrets.Where(item => files.ContainsKey(item.Spec.Name!)))
             try
             {
-                await import.Run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, new TaskFileSpecDto
+                await import.Cli.Api.UpdateFileAsync(SecretOrConfigClient.Secret, secret, new TaskFileSpecDto
                 {
                     Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = files[secret.Spec.Name!],
                 }, ct);

@@ -62,8 +62,8 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             Nodes = await _api.ListNodesAsync(null, ct),
             Tasks = await _api.ListTasksAsync([], ct),
             Attachments = await _api.ListTasksAsync([new("runtime", "attachment")], ct),
-            Secrets = await _api.ListFilesAsync(TaskFileClient.Secret, null, ct),
-            Configs = await _api.ListFilesAsync(TaskFileClient.Config, null, ct),
+            Secrets = await _api.ListFilesAsync(SecretOrConfigClient.Secret, null, ct),
+            Configs = await _api.ListFilesAsync(SecretOrConfigClient.Config, null, ct),
         };
     });
 
@@ -101,11 +101,11 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
                 }, ct);
     }
 
-    public Task<string> CreateReaderAsync(ServiceSpecDto spec, CancellationToken ct) =>
+    public Task<string> CreateSecretReaderAsync(ServiceSpecDto spec, CancellationToken ct) =>
         CallAsync(async () => (await _api.CreateServiceAsync(spec, null, ct)).Id);
 
     /// <summary>Readers are the only objects that an import removes from the old swarm.</summary>
-    public Task RemoveReadersAsync(CancellationToken ct) => CallAsync(async () =>
+    public Task RemoveSecretReadersAsync(CancellationToken ct) => CallAsync(async () =>
     {
         var filter = FilterSyntax.ToJson([new("label", ReaderLabel)]);
         foreach (var reader in await _api.ListServicesAsync(filter, withStatus: false, ct))

@@ -23,29 +23,29 @@ internal sealed class SecretSources(ImportRun import)
             + "cat and sleep, and which you trust with them", "image"),
     ];
 
-    private Invocation Run => import.Run;
+    private Invocation Cli => import.Cli;
 
     /// <summary>Reads the files that the flags name, byte for byte, keyed by secret name.</summary>
     public Dictionary<string, byte[]> ReadFiles(OldSwarm old)
     {
         var names = old.Secrets.Select(secret => secret.Spec.Name!).ToList();
         var paths = new Dictionary<string, string>(StringComparer.Ordinal);
-        if (Run.Text(FolderFlag) is { } folder)
-            foreach (var name in (Run.Context.ListFolder(Path.GetFullPath(folder, Run.Context.Folder))
+        if (Cli.Text(FolderFlag) is { } folder)
+            foreach (var name in (Cli.Context.ListFolder(Path.GetFullPath(folder, Cli.Context.Folder))
                 ?? throw CliException.Usage($"{FolderFlag} {folder}: no such directory")).Intersect(names))
                 paths[name] = Path.Combine(folder, name);
-        foreach (var parts in Run.List(FileFlag).Select(text => text.Split('=', 2)))
+        foreach (var parts in Cli.List(FileFlag).Select(text => text.Split('=', 2)))
             paths[parts[0]] = parts is not [_, { Length: > 0 } path]
                 ? throw CliException.Usage($"{FileFlag} takes NAME=FILE")
                 : names.Contains(parts[0]) ? path
                 : throw CliException.Usage($"{FileFlag} {parts[0]}: the old swarm has no such secret");
         return paths.ToDictionary(item => item.Key, item => CredentialFile.Read(
-            Run.Context, item.Value, $"the file for secret {item.Key}",
+            Cli.Context, item.Value, $"the file for secret {item.Key}",
             data => data.Length is > 0 and < TaskFileSpecDto.SecretBytes ? data : throw new FormatException(
                 $"a secret has at least 1 byte and less than {TaskFileSpecDto.SecretBytes}")));
     }
 
-    public bool CanRead(TaskFileDto secret) => Run.Has(ReaderFlag) && !ObjectPlan.NeedsFile(secret);
+    public bool CanRead(TaskFileDto secret) => Cli.Has(ReaderFlag) && !ObjectPlan.NeedsFile(secret);
 
     public static ImportFinding Missing(TaskFileDto secret) => ImportFinding.Blocker(
         $"secret {secret.Spec.Name}", $"its data is needed: add {FileFlag} {secret.Spec.Name}=FILE"
@@ -64,7 +64,7 @@ internal sealed class SecretSources(ImportRun import)
                 null, "Use an active manager in --from, or give the secrets as files.");
         try
         {
-            var service = await import.Old.CreateReaderAsync(Reader(old.NodeId, secrets), ct);
+            var service = await import.Old.CreateSecretReaderAsync(SecretReaderSpec(old.NodeId, secrets), ct);
             var container = await ContainerAsync(service, ct);
             var data = new Dictionary<string, byte[]>(StringComparer.Ordinal);
             foreach (var secret in secrets)
@@ -76,7 +76,7 @@ internal sealed class SecretSources(ImportRun import)
         }
         finally
         {
-            await import.Old.RemoveReadersAsync(CancellationToken.None);
+            await import.Old.RemoveSecretReadersAsync(CancellationToken.None);
         }
     }
 
@@ -98,7 +98,7 @@ internal sealed class SecretSources(ImportRun import)
         return task!.Status.ContainerStatus!.ContainerId;
     }
 
-    private ServiceSpecDto Reader(string node, IEnumerable<TaskFileDto> secrets) => new()
+    private ServiceSpecDto SecretReaderSpec(string node, IEnumerable<TaskFileDto> secrets) => new()
     {
         Name = "swarmnet-import-secrets",
         Labels = new Dictionary<string, string> { [OldSwarmClient.ReaderLabel] = "true" },
@@ -107,7 +107,7 @@ internal sealed class SecretSources(ImportRun import)
         {
             ContainerSpec = new()
             {
-                Image = Run.Text(ReaderFlag),
+                Image = Cli.Text(ReaderFlag),
                 Command = ["sleep", ReaderSeconds.ToString(CultureInfo.InvariantCulture)],
                 User = "65534:65534",
                 ReadOnly = true,

@@ -10,18 +10,18 @@ using Orchestrator.Client.Specs;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>Moves services from Docker Swarm (<c>import.Old</c>) to swarmnet. Each step covers all services before the
-/// next begins. The command locks each Swarm service through a label; see <see cref="CutoverClaim"/>.</summary>
+/// next begins. The command locks each Swarm service through a label; see <see cref="CutoverLock"/>.</summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
-    private Invocation Run => import.Run;
+    private Invocation Cli => import.Cli;
 
     public async Task RunAsync(CancellationToken ct)
     {
         // A credential helper may fail or ask for a passphrase, so it runs before the downtime.
         var credentials = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var move in plan.Services)
-            credentials[move.Old.Name] = Run.IsOn(ImageFlags.WithAuth)
-                ? await ImagePinning.CredentialsAsync(Run, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
+            credentials[move.Old.Name] = Cli.IsOn(ImageFlags.WithAuth)
+                ? await ImagePinning.CredentialsAsync(Cli, move.Spec.TaskTemplate!.ContainerSpec!.Image, ct)
                 : null;
         await import.RunWithRecoveryAdviceAsync(plan.Units, async () =>
         {
@@ -29,7 +29,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             foreach (var (name, node, host) in plan.Bindings)
             {
                 import.Log($"Binding volume {name} to node {host}");
-                await Run.Api.ResetVolumeAsync(name, node, copy: name, ct);
+                await Cli.Api.ResetVolumeAsync(name, node, copy: name, ct);
             }
             await StorePhaseAsync(CutoverPhase.Switching, ct);
             foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
@@ -46,15 +46,15 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             if (!move.Old.HasLeftSwarm)
                 import.Log($"Stopping Swarm service {move.Old.Name}");
             // Locks the service, and adds a constraint that no node meets, so that Swarm stops the tasks.
-            await import.Old.ClaimAsync(
+            await import.Old.LockAsync(
                 move.Old, spec => move.Record.Constrain(spec, [CutoverRecord.StopConstraint]), ct);
         }
         await import.WaitAsync("Swarm's containers to end", async token =>
         {
-            await import.Old.RequireClaimsAsync(plan.Services.Select(move => move.Old), token);
+            await import.Old.RequireLocksAsync(plan.Services.Select(move => move.Old), token);
             // Reads the tasks before the containers: a container cannot start after its task has ended.
             var old = await import.Old.ReadTasksAsync(token);
-            return plan.LingeringTasks(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
+            return plan.LingeringTasks(old, (await Cli.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
         }, ct);
         // Resumes the nodes that a rollback paused, only if a service has per-replica data. Otherwise the nodes may be
         // paused for another stack.
@@ -68,13 +68,13 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     {
         import.Log($"Creating service {move.Old.Name}");
         await BindPathsAsync(move, ct);
-        await import.Old.RequireClaimsAsync([move.Old], ct);
-        var id = await ServiceUpdateCalls.CreateAsync(Run, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
-        if (await import.Old.IsClaimedAsync(move.Old, CancellationToken.None))
+        await import.Old.RequireLocksAsync([move.Old], ct);
+        var id = await ServiceUpdateCalls.CreateAsync(Cli, ManagerCheck.WithIds(move.Spec, cluster), credentials, ct);
+        if (await import.Old.HoldsLockAsync(move.Old, CancellationToken.None))
             return;
         import.Log($"Removing service {move.Old.Name} from swarmnet");
-        await Run.Api.RemoveServiceAsync(id, CancellationToken.None);
-        throw CutoverClaim.ClaimLost(move.Old);
+        await Cli.Api.RemoveServiceAsync(id, CancellationToken.None);
+        throw CutoverLock.LockLost(move.Old);
     }
 
     /// <summary>Pins host paths to the node with their data. Unlike a constraint, this survives a deployment.</summary>
@@ -88,7 +88,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             return;
         try
         {
-            await Run.Api.BindPathsAsync(
+            await Cli.Api.BindPathsAsync(
                 new() { Services = [ManagerCheck.WithIds(move.Spec, cluster)], Paths = paths, Hostname = host }, ct);
         }
         catch (CliException e)
@@ -101,7 +101,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
     private async Task StorePhaseAsync(CutoverPhase phase, CancellationToken ct)
     {
         foreach (var move in plan.Services)
-            await import.Old.ChangeClaimedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
+            await import.Old.ChangeLockedAsync(move.Old, (move.Record with { Phase = phase }).Store, ct);
     }
 
     /// <summary>Waits until the services that ran in Swarm have converged and published their ports.</summary>
@@ -113,12 +113,12 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             await WaitForTasksAsync(global, ct);
         foreach (var stack in running.GroupBy(service => StackNames.Of(service.Spec.Labels)))
             if (stack.Key is { } name)
-                await new StackWatcher(Run, name, StackNames.Filter(name)).WatchAsync(
+                await new StackWatcher(Cli, name, StackNames.Filter(name)).WatchAsync(
                     stack.Select(service => service.Name), ImmutableHashSet<string>.Empty,
-                    ProgressPrinter.For(Run.Context), import.Timeout, ct);
+                    ProgressPrinter.For(Cli.Context), import.Timeout, ct);
             else
                 foreach (var service in stack)
-                    await new ConvergenceWatcher(Run, ProgressPrinter.For(Run.Context))
+                    await new ConvergenceWatcher(Cli, ProgressPrinter.For(Cli.Context))
                         .WatchAsync(service.Name, isRollback: false, import.Timeout, ct);
         ct.ThrowIfCancellationRequested();
         // Engines sometimes keep a port of the routing mesh after its service has stopped.
@@ -131,7 +131,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         {
             var missing = new List<string>();
             foreach (var service in services)
-                if (await Run.Api.ListTasksAsync([new("service", service.Name)], token) is [])
+                if (await Cli.Api.ListTasksAsync([new("service", service.Name)], token) is [])
                     missing.Add($"{service.Name} has no task: see swarmnet explain service {service.Name}");
             return missing;
         }, ct);
@@ -141,7 +141,7 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
         {
             var closed = new List<string>();
             foreach (var service in services)
-                closed.AddRange(((await Run.Api.ExplainServiceAsync(service.Name, token)).Closed ?? [])
+                closed.AddRange(((await Cli.Api.ExplainServiceAsync(service.Name, token)).Closed ?? [])
                     .Select(port => $"{service.Name} is not published on {port.Name}: {port.Why}"));
             return closed.Count == 0 ? closed : closed.Prepend(
                 "If dockerd still holds a port of a stopped Swarm service, restart Docker on that node.");

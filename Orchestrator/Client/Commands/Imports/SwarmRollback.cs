@@ -12,7 +12,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         // Lock each Swarm service against other imports, using a label. The label also saves the service IDs and the
         // nodes with bind mount data, which would be lost when swarmnet's services are removed.
         foreach (var step in plan.Services)
-            await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
+            await import.Old.LockAsync(step.Old, step.Record.Store, ct);
         await RemoveFromSwarmnetAsync(ct);
         foreach (var step in plan.Services.OrderBy(step => step.IsPerSlot))
         {
@@ -28,26 +28,26 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
     private async Task RemoveFromSwarmnetAsync(CancellationToken ct)
     {
         // A concurrent import may have created a service between the planning and the locking.
-        var services = await import.Run.Api.ListServicesAsync(null, withStatus: false, ct);
+        var services = await import.Cli.Api.ListServicesAsync(null, withStatus: false, ct);
         if (plan.FindUnplannedService(services) is { } added)
             throw new CliException(
                 ExitCode.Conflict, $"another command has just created service {added.Spec.Name} in swarmnet");
         foreach (var service in plan.ServicesToRemove)
         {
             import.Log($"Removing service {service.Spec.Name} from swarmnet");
-            await import.Run.Api.RemoveServiceAsync(service.Id, ct);
+            await import.Cli.Api.RemoveServiceAsync(service.Id, ct);
         }
         await import.WaitAsync("the containers to end", async token =>
         {
             var tasks = await import.Old.ReadTasksAsync(token);
-            var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
+            var cluster = await import.Cli.Api.ReadClusterTasksAsync(token);
             return plan.RemainingSwarmnetTasks(cluster).Concat(plan.RemainingSwarmTasks(tasks, cluster.Engines))
                 .Select(x => x.Text);
         }, ct);
     }
 
     private Task PinAndScaleAsync(RollbackStep step, int? replicas, CancellationToken ct) =>
-        import.Old.ChangeClaimedAsync(step.Old,
+        import.Old.ChangeLockedAsync(step.Old,
             spec => (step.Record with { Phase = CutoverPhase.Returning })
                 .Constrain(spec, step.Constraints(old.Nodes), replicas, step.MaxPerNode), ct);
 
@@ -72,7 +72,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
 
     private async Task PlaceSlotAsync(RollbackStep step, int slot, CancellationToken ct)
     {
-        await import.Old.RequireClaimsAsync([step.Old], ct);
+        await import.Old.RequireLocksAsync([step.Old], ct);
         try
         {
             var node = step.Record.SlotNodes[slot - 1]; // empty if the slot has no data
@@ -101,7 +101,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
         var pending = plan.Services.ToList();
         return import.WaitAsync("Swarm's tasks to run", async token =>
         {
-            await import.Old.RequireClaimsAsync(pending.Select(step => step.Old), token);
+            await import.Old.RequireLocksAsync(pending.Select(step => step.Old), token);
             var now = await import.Old.ReadTasksAsync(token);
             foreach (var step in pending)
                 if (step.MisplacedSlot(now) is { } reason)
@@ -112,7 +112,7 @@ internal sealed class SwarmRollback(ImportRun import, OldSwarm old, SwarmRollbac
             foreach (var step in pending.FindAll(step => step.WaitReason(now) is null))
             {
                 import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
-                await import.Old.ChangeClaimedAsync(step.Old, step.Record.Restore, token);
+                await import.Old.ChangeLockedAsync(step.Old, step.Record.Restore, token);
                 pending.Remove(step);
             }
             return pending.Select(step => step.WaitReason(now)!);

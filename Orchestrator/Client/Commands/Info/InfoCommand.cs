@@ -13,22 +13,22 @@ internal static class InfoCommand
         Flags = [Flag.Format("json, or a template like '{{.Swarm.NodeID}}'", "-f")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var info = await run.Api.InspectInfoAsync(ct);
-        if (run.Text("--format") is { Length: > 0 } format)
-            SingleView.Write(run.Out, info.Json, info.Schema, format);
+        var info = await cli.Api.InspectInfoAsync(ct);
+        if (cli.Text("--format") is { Length: > 0 } format)
+            SingleView.Write(cli.Out, info.Json, info.Schema, format);
         else
-            Write(run, info.Read());
+            Write(cli, info.Read());
         return ExitCode.Ok;
     }
 
-    private static void Write(Invocation run, InfoDto info)
+    private static void Write(Invocation cli, InfoDto info)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("Name", info.Name);
         text.Line("Server Version", info.ServerVersion);
-        text.Line("Address", run.Address.ToString());
+        text.Line("Address", cli.Address.ToString());
         text.Line("Data Directory", info.DockerRootDir);
         text.Line("Operating System", info.OperatingSystem);
         text.Line("Kernel", info.KernelVersion);
@@ -37,7 +37,7 @@ internal static class InfoCommand
         text.Line("Memory", Amounts.OfBytes(info.MemTotal));
         WriteSwarm(text, info.Swarm);
         foreach (var warning in info.Warnings ?? [])
-            run.Error.WriteLine($"Warning: {warning}");
+            cli.Error.WriteLine($"Warning: {warning}");
     }
 
     private static void WriteSwarm(PrettyText text, SwarmInfoDto swarm)

@@ -11,12 +11,12 @@ internal static class LogLevelCommand
         MaxArguments = CliCommand.Unlimited,
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var level = run.Arguments.Count == 0
-            ? await run.Api.GetLogLevelAsync(ct)
-            : await run.Api.SetLogLevelAsync(new LogLevelDto { Level = string.Join(',', run.Arguments) }, ct);
-        run.Out.WriteLine(level.Level);
+        var level = cli.Arguments.Count == 0
+            ? await cli.Api.GetLogLevelAsync(ct)
+            : await cli.Api.SetLogLevelAsync(new LogLevelDto { Level = string.Join(',', cli.Arguments) }, ct);
+        cli.Out.WriteLine(level.Level);
         return ExitCode.Ok;
     }
 }

@@ -14,29 +14,29 @@ internal static class VersionCommand
     public static string ClientVersion { get; } =
         typeof(VersionCommand).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var format = run.Text("--format");
+        var format = cli.Text("--format");
         if (string.IsNullOrEmpty(format))
-            run.Out.WriteLine($"Client: swarmnet {ClientVersion}");
+            cli.Out.WriteLine($"Client: swarmnet {ClientVersion}");
         try
         {
-            Write(run, await run.Api.GetVersionAsync(ct), format);
+            Write(cli, await cli.Api.GetVersionAsync(ct), format);
             return ExitCode.Ok;
         }
         catch (CliException e) when (e.ExitCode == ExitCode.Unreachable && string.IsNullOrEmpty(format))
         {
-            await run.Out.FlushAsync(ct);
-            e.WriteTo(run.Error);
+            await cli.Out.FlushAsync(ct);
+            e.WriteTo(cli.Error);
             return e.ExitCode;
         }
     }
 
-    private static void Write(Invocation run, EngineVersionDto server, string? format)
+    private static void Write(Invocation cli, EngineVersionDto server, string? format)
     {
         if (string.IsNullOrEmpty(format))
         {
-            run.Out.WriteLine(
+            cli.Out.WriteLine(
                 $"Server: {server.Platform.Name} {server.Version} "
                 + $"(API {server.ApiVersion}, {server.Os}/{server.Arch})");
             return;
@@ -51,6 +51,6 @@ internal static class VersionCommand
                 ["Os"] = server.Os, ["Arch"] = server.Arch, ["Name"] = server.Platform.Name,
             },
         };
-        SingleView.Write(run.Out, json, TemplateSchema.Open, format);
+        SingleView.Write(cli.Out, json, TemplateSchema.Open, format);
     }
 }

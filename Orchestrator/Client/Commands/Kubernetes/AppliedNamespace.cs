@@ -20,7 +20,7 @@ internal sealed class AppliedNamespace
 
     public StackState State { get; }
 
-    public required NamespaceStep Step { get; init; }
+    public required NamespaceDeploy Deploy { get; init; }
 
     /// <summary>The configs that store the applied objects, by origin.</summary>
     public required IReadOnlyDictionary<string, TaskFileSpecDto> Configs { get; init; }
@@ -33,11 +33,11 @@ internal sealed class AppliedNamespace
 
     /// <summary>Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the
     /// namespace of every other object, and is translated there. Skipped Helm hooks are omitted.</summary>
-    public static ILookup<string, Manifest> Group(Invocation run, string current, IReadOnlyList<Manifest> manifests)
+    public static ILookup<string, Manifest> Group(Invocation cli, string current, IReadOnlyList<Manifest> manifests)
     {
         manifests = [.. manifests.Where(obj => !IsSkippedHook(obj))];
         var namespaced = manifests.Where(obj => !KubeKind.Of(obj).IsClusterWide).ToList();
-        if (run.Globals.Namespace is { } flag && namespaced.Find(obj => NamespaceOf(obj) != flag) is { } other)
+        if (cli.Globals.Namespace is { } flag && namespaced.Find(obj => NamespaceOf(obj) != flag) is { } other)
             throw CliException.Usage(
                 $"{KubeName.Of(other)} is in namespace {other.Namespace}, which does not match --namespace {flag}",
                 $"at {other.Location}", "Remove the flag, or the namespace in the file.");
@@ -69,12 +69,12 @@ internal sealed class AppliedNamespace
         .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
     public static async Task<AppliedNamespace> PreviewApplyAsync(
-        Invocation run, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> applied, CancellationToken ct)
+        Invocation cli, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> applied, CancellationToken ct)
     {
         var isDefined = applied.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
         var state = await targets.ReadStateAsync(ns, isDefined, ct);
-        var steps = ComposeFiles.Read(run, () => new ApplySteps(ns, state, applied, []), areManifests: true);
-        ComposeFiles.Warn(run, steps.NewWarnings(applied.Select(obj => obj.Location.Source)));
+        var changes = ComposeFiles.Read(cli, () => new ApplyPlanner(ns, state, applied, []), areManifests: true);
+        ComposeFiles.Warn(cli, changes.NewWarnings(applied.Select(obj => obj.Location.Source)));
         var configs = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
         foreach (var obj in applied.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
@@ -87,8 +87,8 @@ internal sealed class AppliedNamespace
         }
         return new AppliedNamespace(state)
         {
-            Step = await CheckAsync(targets, ns, state, steps, ct), Configs = configs, Removed = steps.Orphaned,
-            ClaimsVolume = steps.Uses,
+            Deploy = await CheckAsync(targets, ns, state, changes, ct), Configs = configs, Removed = changes.Orphaned,
+            ClaimsVolume = changes.Uses,
         };
     }
 
@@ -98,7 +98,7 @@ internal sealed class AppliedNamespace
     {
         foreach (var volume in applied
             .Where(obj => namespaces.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
-            if (namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Step.Name).ToList() is [_, _, ..] users)
+            if (namespaces.Where(ns => ns.ClaimsVolume(volume)).Select(ns => ns.Deploy.Name).ToList() is [_, _, ..] users)
                 throw new CliException(ExitCode.Conflict,
                     $"claims of the namespaces {string.Join(", ", users)} would share {KubeName.Of(volume)}, so "
                     + "nothing was sent", $"at {volume.Location}",
@@ -110,10 +110,10 @@ internal sealed class AppliedNamespace
         TargetNamespaces targets, string ns, StackState state, IReadOnlyCollection<string> deletedOrigins,
         CancellationToken ct)
     {
-        ApplySteps steps;
+        ApplyPlanner changes;
         try
         {
-            steps = new ApplySteps(ns, state, [], deletedOrigins);
+            changes = new ApplyPlanner(ns, state, [], deletedOrigins);
         }
         catch (ComposeException e)
         {
@@ -121,13 +121,13 @@ internal sealed class AppliedNamespace
                 .Select(problem => $"{problem.Location.Source.Name} would become invalid: {problem.Text}"));
         }
         // If no service changes, the warnings would only report objects that have become unused.
-        if (!steps.Plan.Services.IsEmpty)
-            ComposeFiles.Warn(targets.In(ns), steps.NewWarnings([]));
+        if (!changes.Plan.Services.IsEmpty)
+            ComposeFiles.Warn(targets.In(ns), changes.NewWarnings([]));
         return new AppliedNamespace(state)
         {
-            Step = await CheckAsync(targets, ns, state, steps, ct),
+            Deploy = await CheckAsync(targets, ns, state, changes, ct),
             Configs = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
-            Removed = steps.Orphaned.Union(deletedOrigins),
+            Removed = changes.Orphaned.Union(deletedOrigins),
         };
     }
 
@@ -136,30 +136,30 @@ internal sealed class AppliedNamespace
         IReadOnlyList<AppliedNamespace> namespaces, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
-            [.. namespaces.Select(ns => ns.Step)], TextWriter.Null, namespaces.SelectMany(ns => ns.ConfigRequests()))
+            [.. namespaces.Select(ns => ns.Deploy)], TextWriter.Null, namespaces.SelectMany(ns => ns.ConfigRequests()))
         {
             BaseIndex = isDryRun || namespaces.Count == 0
                 ? null
-                : await namespaces[0].Step.ExistingRun.Api.GetDeploymentBasisAsync(ct),
+                : await namespaces[0].Deploy.ExistingCli.Api.GetDeploymentBaseIndexAsync(ct),
         };
         await deployment.ValidateAsync(isDryRun, ct);
         if (!isDryRun)
-            await deployment.SendAsync(submissions: null, waits: false, ct);
+            await deployment.SendAsync(retrier: null, waits: false, ct);
     }
 
     /// <summary>Also removes services and service names (Kubernetes Services) that no apply created.</summary>
     public void AlsoRemove(IEnumerable<ServiceDto> services, IEnumerable<ServiceNameDto> names) =>
-        Step.Steps = Step.Steps with
+        Deploy.Changes = Deploy.Changes with
         {
-            Removed = [.. Step.Steps.Removed.Union(services)],
-            RemovedNames = [.. Step.Steps.RemovedNames.Union(names)],
+            Removed = [.. Deploy.Changes.Removed.Union(services)],
+            RemovedNames = [.. Deploy.Changes.RemovedNames.Union(names)],
         };
 
     /// <returns>the result as kubectl prints it: created, configured or unchanged</returns>
     public string OutcomeOf(KubeName name)
     {
         if (name.Kind == KubeKind.Namespace)
-            return Step.IsNew ? "created" : "unchanged";
+            return Deploy.IsNew ? "created" : "unchanged";
         var stored = Removed.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
         if (stored is null && !DeployedOrigins(State).Contains(name.Origin))
             return "created";
@@ -168,29 +168,29 @@ internal sealed class AppliedNamespace
 
     private bool HasChanges(KubeName name)
     {
-        var steps = Step.Steps;
-        var changed = steps.Services.Where(step => step.IsChange).Select(step => step.Wanted.Labels)
-            .Concat(steps.Names.Where(step => step.IsChange).Select(step => step.Wanted.Labels))
-            .Concat(steps.Secrets.Concat(steps.Configs).Where(step => step.Kind != FileStepKind.None)
-                .Select(step => step.Wanted?.Labels));
+        var changes = Deploy.Changes;
+        var changed = changes.Services.Where(change => change.IsChange).Select(change => change.Desired.Labels)
+            .Concat(changes.Names.Where(change => change.IsChange).Select(change => change.Desired.Labels))
+            .Concat(changes.Secrets.Concat(changes.Configs).Where(change => change.Kind != FileChangeKind.None)
+                .Select(change => change.Desired?.Labels));
         if (changed.Select(StackNames.OriginOf).Contains(name.Origin))
             return true;
-        var changesBackup = Step.Plan.Backups.Any(
-            backup => backup.Origin == name.Origin && steps.Backups.Any(step => step.Wanted == backup.Policy));
-        return changesBackup || (name.Kind == KubeKind.ResourceQuota && Step.Quota is not null);
+        var changesBackup = Deploy.Plan.Backups.Any(
+            backup => backup.Origin == name.Origin && changes.Backups.Any(change => change.Desired == backup.Policy));
+        return changesBackup || (name.Kind == KubeKind.ResourceQuota && Deploy.Quota is not null);
     }
 
-    private static async Task<NamespaceStep> CheckAsync(
-        TargetNamespaces targets, string ns, StackState state, ApplySteps steps, CancellationToken ct)
+    private static async Task<NamespaceDeploy> CheckAsync(
+        TargetNamespaces targets, string ns, StackState state, ApplyPlanner changes, CancellationToken ct)
     {
-        if (steps.StorageChanges.ToList() is [_, ..] remounted)
+        if (changes.StorageChanges.ToList() is [_, ..] remounted)
             throw targets.In(ns).Hints.Apply(StackConflicts.StorageChangeError(remounted));
-        if (steps.MissingPolicies.ToList() is [_, ..] policies)
+        if (changes.MissingPolicies.ToList() is [_, ..] policies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
                 string.Join('\n', policies), "Apply a corrected NetworkPolicy, or delete it.");
-        state = await state.CompareSecretsAsync(targets.In(ns), steps.Plan, ct);
-        return await targets.CheckAsync(ns, steps.Quota, steps.Plan, state, steps.Diff(state), ct);
+        state = await state.CompareSecretsAsync(targets.In(ns), changes.Plan, ct);
+        return await targets.CheckAsync(ns, changes.Quota, changes.Plan, state, changes.Diff(state), ct);
     }
 
     private static IEnumerable<string> DeployedOrigins(StackState state) =>
@@ -200,7 +200,7 @@ internal sealed class AppliedNamespace
 
     private IEnumerable<StackRequest> ConfigRequests()
     {
-        var (api, kind) = (Step.Run.Api, TaskFileClient.Config);
+        var (api, kind) = (Deploy.Cli.Api, SecretOrConfigClient.Config);
         foreach (var (origin, config) in Configs)
             if (_stored.GetValueOrDefault(origin) is not { } stored)
                 yield return ConfigRequest("create", origin, config, ct => api.CreateFileAsync(kind, config, ct));
@@ -217,7 +217,7 @@ internal sealed class AppliedNamespace
         string verb, string origin, TaskFileSpecDto? config, Func<CancellationToken, Task> send)
     {
         var name = (_stored.GetValueOrDefault(origin)?.Config.Spec ?? config)!.Name!;
-        return new(Step.Run, $"{verb} config", name, send)
+        return new(Deploy.Cli, $"{verb} config", name, send)
         {
             Subject = origin, Body = config, Phase = DeploymentPhases.Finish,
             MapError = StackRequest.NeedsAdministrator,

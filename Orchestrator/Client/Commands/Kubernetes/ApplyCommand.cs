@@ -16,18 +16,18 @@ internal static class ApplyCommand
         Flags = [.. KubectlFlags.Create(), .. StackImages.Flags(defaultValue: ImageFlags.Changed)],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var dryRun = KubectlFlags.DryRunSuffix(run);
-        if (!run.Has(KubectlFlags.Files))
+        var dryRun = KubectlFlags.DryRunSuffix(cli);
+        if (!cli.Has(KubectlFlags.Files))
             throw CliException.Usage("no manifests are specified", null, "Use -f FILE, -f FOLDER or -f -.");
         var manifests = ManifestFiles.Read(
-            run, new InputFiles(run.Context, run.List(KubectlFlags.Files)), run.IsOn(KubectlFlags.Recursive));
-        var targets = await TargetNamespaces.ReadAsync(run, ct);
-        var groups = AppliedNamespace.Group(run, targets.Current, manifests);
+            cli, new InputFiles(cli.Context, cli.List(KubectlFlags.Files)), cli.IsOn(KubectlFlags.Recursive));
+        var targets = await TargetNamespaces.ReadAsync(cli, ct);
+        var groups = AppliedNamespace.Group(cli, targets.Current, manifests);
         var namespaces = new List<AppliedNamespace>();
         foreach (var given in groups)
-            namespaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
+            namespaces.Add(await AppliedNamespace.PreviewApplyAsync(cli, targets, given.Key, [.. given], ct));
         AppliedNamespace.RejectSharedVolumes(namespaces, manifests);
         await AppliedNamespace.DeployAsync(namespaces, dryRun is not null, ct);
         foreach (var manifest in manifests)
@@ -35,8 +35,8 @@ internal static class ApplyCommand
             var name = KubeName.Of(manifest);
             var outcome = AppliedNamespace.IsSkippedHook(manifest)
                 ? "skipped (Helm hook)"
-                : namespaces.First(ns => groups[ns.Step.Name].Contains(manifest)).OutcomeOf(name);
-            run.Out.WriteLine($"{name} {outcome}{dryRun}");
+                : namespaces.First(ns => groups[ns.Deploy.Name].Contains(manifest)).OutcomeOf(name);
+            cli.Out.WriteLine($"{name} {outcome}{dryRun}");
         }
         return ExitCode.Ok;
     }

@@ -9,10 +9,10 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class ChartPasswords
 {
     /// <summary>One warning for each replaced secret of a chart that a service with persistent data uses.</summary>
-    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan ns, StackSteps steps) =>
-        from step in steps.Secrets
-        where step.Kind == FileStepKind.Replace && IsFromChart(step.Wanted!.Labels!)
-        join file in ns.Stack.Secrets on step.Name equals file.Name
+    public static IEnumerable<ComposeProblem> Warnings(NamespacePlan ns, StackChanges changes) =>
+        from change in changes.Secrets
+        where change.Kind == FileChangeKind.Replace && IsFromChart(change.Desired!.Labels!)
+        join file in ns.Stack.Secrets on change.Name equals file.Name
         let user = ns.Stack.Services.FirstOrDefault(
             service => HasData(service.Spec) && service.Spec.SecretNames().Contains(file.Name))
         where user is not null

@@ -32,19 +32,19 @@ internal static class DeleteCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var dryRunSuffix = KubectlFlags.DryRunSuffix(run);
-        var names = KubeName.Parse(run.Arguments);
-        var hasFiles = run.Has(KubectlFlags.Files);
-        if (hasFiles ? run.Arguments.Count > 0 : names.Count == 0)
+        var dryRunSuffix = KubectlFlags.DryRunSuffix(cli);
+        var names = KubeName.Parse(cli.Arguments);
+        var hasFiles = cli.Has(KubectlFlags.Files);
+        if (hasFiles ? cli.Arguments.Count > 0 : names.Count == 0)
             throw CliException.Usage(
                 "specify the objects either by kind and name, or with -f", null, "See: swarmnet delete --help");
         var manifests = !hasFiles ? [] : ManifestFiles.Read(
-            run, new InputFiles(run.Context, run.List(KubectlFlags.Files)), run.IsOn(KubectlFlags.Recursive));
-        var targets = await TargetNamespaces.ReadAsync(run, ct);
+            cli, new InputFiles(cli.Context, cli.List(KubectlFlags.Files)), cli.IsOn(KubectlFlags.Recursive));
+        var targets = await TargetNamespaces.ReadAsync(cli, ct);
         var groups = hasFiles
-            ? AppliedNamespace.Group(run, targets.Current, manifests)
+            ? AppliedNamespace.Group(cli, targets.Current, manifests)
                 .SelectMany(group => group, (group, obj) => (Ns: group.Key, Name: KubeName.Of(obj)))
             : names.Select(name => (Ns: name.Kind == KubeKind.Namespace ? name.Name : targets.Current, Name: name));
         var deletions = new List<Deletion>();
@@ -52,23 +52,23 @@ internal static class DeleteCommand
             deletions.Add(await PlanAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
         await AppliedNamespace.DeployAsync(
             [.. deletions.Select(obj => obj.Change).OfType<AppliedNamespace>()], dryRunSuffix is not null, ct);
-        return await FinishAllAsync(run, targets, deletions, dryRunSuffix, ct);
+        return await FinishAllAsync(cli, targets, deletions, dryRunSuffix, ct);
     }
 
     private static async Task<int> FinishAllAsync(
-        Invocation run, TargetNamespaces targets, List<Deletion> deletions, string? dryRunSuffix, CancellationToken ct)
+        Invocation cli, TargetNamespaces targets, List<Deletion> deletions, string? dryRunSuffix, CancellationToken ct)
     {
         var exitCode = ExitCode.Ok;
         foreach (var deletion in deletions)
             foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace)) // namespaces last
                 try
                 {
-                    await FinishAsync(run, targets, deletion, name, dryRunSuffix, ct);
+                    await FinishAsync(cli, targets, deletion, name, dryRunSuffix, ct);
                 }
                 catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
                 {
-                    await run.Out.FlushAsync(ct);
-                    (deletion.Change is null ? run : targets.In(deletion.Ns)).Hints.Apply(e).WriteTo(run.Error);
+                    await cli.Out.FlushAsync(ct);
+                    (deletion.Change is null ? cli : targets.In(deletion.Ns)).Hints.Apply(e).WriteTo(cli.Error);
                     exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
                 }
         return exitCode;
@@ -103,32 +103,32 @@ internal static class DeleteCommand
 
     /// <summary>Reports one object. Also deletes a workload's pod or a namespace, which plans do not cover.</summary>
     private static async Task FinishAsync(
-        Invocation run, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRunSuffix,
+        Invocation cli, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRunSuffix,
         CancellationToken ct)
     {
         var (isFound, hasNamespace) = (deletion.Existing.Contains(name), deletion.Change is not null);
-        if (!isFound && name.Kind == KubeKind.Pod && hasNamespace && !run.Has(KubectlFlags.Files))
+        if (!isFound && name.Kind == KubeKind.Pod && hasNamespace && !cli.Has(KubectlFlags.Files))
             isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRunSuffix is not null, ct);
         var dataNote = name.Kind == KubeKind.Claim && hasNamespace
             ? await KeptVolumeNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
             : null;
-        if (!isFound && !run.IsOn(IgnoreMissing))
+        if (!isFound && !cli.IsOn(IgnoreMissing))
             throw name.NotFound(dataNote ?? HintFor(name, deletion.Change?.State ?? new StackState()));
         if (isFound && name.Kind == KubeKind.Namespace && dryRunSuffix is null)
             await RemoveNamespaceAsync(targets, name.Name, ct);
         if (isFound)
-            run.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRunSuffix}");
-        await run.Out.FlushAsync(ct);
+            cli.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRunSuffix}");
+        await cli.Out.FlushAsync(ct);
         if (dataNote is not null)
-            run.Error.WriteLine(targets.In(deletion.Ns).Hints.Apply(dataNote));
+            cli.Error.WriteLine(targets.In(deletion.Ns).Hints.Apply(dataNote));
         else if (isFound && name.Kind == KubeKind.PersistentVolume)
-            run.Error.WriteLine($"No data of {name} was deleted.");
+            cli.Error.WriteLine($"No data of {name} was deleted.");
     }
 
     private static async Task<string?> KeptVolumeNoteAsync(
-        Invocation run, KubeName claim, bool isFound, CancellationToken ct)
+        Invocation cli, KubeName claim, bool isFound, CancellationToken ct)
     {
-        if ((await run.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name))
+        if ((await cli.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name))
             return $"The data of {claim} is kept in volume {claim.Name}, and a new claim of that name gets it again. "
                 + $"To delete the data: swarmnet volume rm {claim.Name}";
         if (!isFound)
@@ -153,17 +153,17 @@ internal static class DeleteCommand
     /// <summary>Unlike kubectl, this deletes nothing that the command does not name.</summary>
     private static async Task RemoveNamespaceAsync(TargetNamespaces targets, string name, CancellationToken ct)
     {
-        var run = targets.In(name);
+        var cli = targets.In(name);
         if (name != TargetNamespaces.Default)
-            await CommonNetworks.RemoveUnusedAsync(run, TextWriter.Null, ct);
+            await NamespaceNetworks.RemoveUnusedAsync(cli, TextWriter.Null, ct);
         var attempts = 0;
         var conflicts = 0;
-        await new Poller(run.Context.Clock, RetryDelay, run.Error.WriteLine).UntilAsync(async () =>
+        await new Poller(cli.Context.Clock, RetryDelay, cli.Error.WriteLine).UntilAsync(async () =>
         {
             try
             {
                 attempts++;
-                await run.Api.RemoveNamespaceAsync(name, ct);
+                await cli.Api.RemoveNamespaceAsync(name, ct);
                 return true;
             }
             catch (CliException e) when (e.ExitCode == ExitCode.NotFound && attempts > 1)

@@ -39,54 +39,54 @@ internal static class GetCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var output = run.Choice(Output, "wide", "name", "json");
-        var matches = run.Read(Selector, run.Text(Selector) ?? "", SelectorSyntax.Parse);
-        var (kinds, names) = ParseKindsAndNames(run.Arguments);
-        if (names.Count > 0 && (run.Has(Selector) || run.IsOn(AllNamespaces)))
+        var output = cli.Choice(Output, "wide", "name", "json");
+        var matches = cli.Read(Selector, cli.Text(Selector) ?? "", SelectorSyntax.Parse);
+        var (kinds, names) = ParseKindsAndNames(cli.Arguments);
+        if (names.Count > 0 && (cli.Has(Selector) || cli.IsOn(AllNamespaces)))
             throw CliException.Usage($"names cannot be combined with {Selector} or {AllNamespaces}");
-        var current = run.IsOn(AllNamespaces) ? null : await TargetNamespaces.CurrentAsync(run, ct);
-        var rows = (await ReadRowsAsync(run, current, kinds, ct))
+        var current = cli.IsOn(AllNamespaces) ? null : await TargetNamespaces.CurrentAsync(cli, ct);
+        var rows = (await ReadRowsAsync(cli, current, kinds, ct))
             .FindAll(row => matches(row.Labels ?? ImmutableDictionary<string, string>.Empty));
         var found = names.Select(name => (Name: name, Row: KubeListing.Find(rows, name))).ToList();
         List<KubeRow> shown = names.Count > 0
             ? [.. found.Select(result => result.Row).OfType<KubeRow>()]
             : [.. kinds.SelectMany(kind => rows.Where(row => row.Name.Kind == kind))];
-        Print(run, shown, output, names.Count, withKinds: kinds.Count > 1);
+        Print(cli, shown, output, names.Count, withKinds: kinds.Count > 1);
         var isEmptyTable = shown.Count == 0 && output is not ("json" or "name");
-        if (isEmptyTable && names.Count == 0 && !run.IsOn(IgnoreMissing))
-            run.Error.WriteLine(current is null ? "No resources found" : $"No resources found in {current} namespace.");
-        await run.Out.FlushAsync(ct);
-        var missing = run.IsOn(IgnoreMissing) ? [] : found.FindAll(result => result.Row is null);
-        missing.ForEach(result => result.Name.NotFound().WriteTo(run.Error));
+        if (isEmptyTable && names.Count == 0 && !cli.IsOn(IgnoreMissing))
+            cli.Error.WriteLine(current is null ? "No resources found" : $"No resources found in {current} namespace.");
+        await cli.Out.FlushAsync(ct);
+        var missing = cli.IsOn(IgnoreMissing) ? [] : found.FindAll(result => result.Row is null);
+        missing.ForEach(result => result.Name.NotFound().WriteTo(cli.Error));
         return missing.Count > 0 ? ExitCode.NotFound : ExitCode.Ok;
     }
 
     /// <summary>As in kubectl, the JSON for a single name is that object, and otherwise a list.</summary>
-    private static void Print(Invocation run, List<KubeRow> rows, string? output, int nameCount, bool withKinds)
+    private static void Print(Invocation cli, List<KubeRow> rows, string? output, int nameCount, bool withKinds)
     {
         if (output == "json" && (nameCount != 1 || rows.Count > 0))
-            run.Out.WriteLine(JsonText.Indented(nameCount == 1 ? rows[0].ToJson() : ToJson(rows)));
+            cli.Out.WriteLine(JsonText.Indented(nameCount == 1 ? rows[0].ToJson() : ToJson(rows)));
         else if (output == "name")
-            rows.ForEach(row => run.Out.WriteLine(row.Name));
+            rows.ForEach(row => cli.Out.WriteLine(row.Name));
         else if (rows.Count > 0)
-            WriteTables(run, rows, withKinds, isWide: output == "wide");
+            WriteTables(cli, rows, withKinds, isWide: output == "wide");
     }
 
     /// <param name="current">the namespace; null for all</param>
     private static async Task<List<KubeRow>> ReadRowsAsync(
-        Invocation run, string? current, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
+        Invocation cli, string? current, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
     {
         var rows = new List<KubeRow>();
-        foreach (var ns in current is not null ? [current] : await NamespacesAsync(run, ct))
-            rows.AddRange((await KubeListing.ReadAsync(current is null ? run.In(ns) : run, kinds, ct))
+        foreach (var ns in current is not null ? [current] : await NamespacesAsync(cli, ct))
+            rows.AddRange((await KubeListing.ReadAsync(current is null ? cli.In(ns) : cli, kinds, ct))
                 .Select(row => row with { Namespace = ns }));
         return rows;
     }
 
-    private static async Task<string[]> NamespacesAsync(Invocation run, CancellationToken ct) =>
-        [.. (await run.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).Order(StringComparer.Ordinal)];
+    private static async Task<string[]> NamespacesAsync(Invocation cli, CancellationToken ct) =>
+        [.. (await cli.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).Order(StringComparer.Ordinal)];
 
     private static (IReadOnlyList<KubeKind> Kinds, IReadOnlyList<KubeName> Names) ParseKindsAndNames(
         IReadOnlyList<string> arguments)
@@ -117,32 +117,32 @@ internal static class GetCommand
         ["apiVersion"] = "v1", ["kind"] = "List", ["items"] = new JsonArray([.. rows.Select(row => row.ToJson())]),
     };
 
-    private static void WriteTables(Invocation run, List<KubeRow> rows, bool withKinds, bool isWide)
+    private static void WriteTables(Invocation cli, List<KubeRow> rows, bool withKinds, bool isWide)
     {
         foreach (var (index, kind) in rows.GroupBy(row => row.Name.Kind).Index())
         {
             var table = new TextTable();
-            if (!run.IsOn(NoHeaders))
+            if (!cli.IsOn(NoHeaders))
             {
                 if (index > 0)
-                    run.Out.WriteLine();
+                    cli.Out.WriteLine();
                 table.Add([.. CellsOf(kind.First()).Select(cell => cell.Header)]);
             }
             foreach (var row in kind)
                 table.Add([.. CellsOf(row).Select(cell => cell.Text)]);
-            table.WriteTo(run.Out);
+            table.WriteTo(cli.Out);
         }
-        run.Out.Flush();
+        cli.Out.Flush();
         foreach (var same in rows.Where(row => row.Problem is [_, ..]).GroupBy(row => row.Problem).Take(MaxNotes))
-            run.Error.WriteLine($"Note: {same.First().Name.Name}"
+            cli.Error.WriteLine($"Note: {same.First().Name.Name}"
                 + $"{(same.Count() > 1 ? $" and {KubeRow.Count(same.Count() - 1)} more" : "")}: {same.Key}");
 
         IEnumerable<(string Header, string Text)> CellsOf(KubeRow row)
         {
-            if (run.IsOn(AllNamespaces))
+            if (cli.IsOn(AllNamespaces))
                 yield return ("NAMESPACE", row.Namespace);
             yield return ("NAME", withKinds ? row.Name.ToString() : row.Name.Name);
-            foreach (var cell in row.Cells.Append(("AGE", KubeRow.Age(run.Now - row.CreatedAt)))
+            foreach (var cell in row.Cells.Append(("AGE", KubeRow.Age(cli.Now - row.CreatedAt)))
                 .Concat(isWide ? row.WideCells : []))
                 yield return cell;
         }

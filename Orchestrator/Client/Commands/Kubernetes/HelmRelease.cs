@@ -54,26 +54,26 @@ internal sealed class HelmRelease
 
     /// <summary>Whether to plan again as an upgrade. This is needed if the digest is unchanged, but something outside
     /// it has changed: the data of a secret or config, a Service's settings, or the image behind a tag.</summary>
-    /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackSteps steps) => _isSameRelease && !_isInstalling && HasChangesOutsideDigest(steps);
+    /// <param name="changes">the steps of <see cref="Plan"/>, with their images resolved</param>
+    public bool NeedsUpgrade(StackChanges changes) => _isSameRelease && !_isInstalling && HasChangesOutsideDigest(changes);
 
-    private static bool HasChangesOutsideDigest(StackSteps steps) =>
-        steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
-        || steps.Names.Any(step => step is { Before: not null, IsChange: true })
-        || steps.Services.Any(HasNewImage) || UsesOutdatedFileVersions(steps);
+    private static bool HasChangesOutsideDigest(StackChanges changes) =>
+        changes.Secrets.Concat(changes.Configs).Any(change => change.Kind == FileChangeKind.Replace)
+        || changes.Names.Any(change => change is { Current: not null, IsChange: true })
+        || changes.Services.Any(HasNewImage) || UsesOutdatedFileVersions(changes);
 
     /// <summary>Detects an earlier deployment that rotated a secret or config, but did not update its users.</summary>
-    private static bool UsesOutdatedFileVersions(StackSteps steps)
+    private static bool UsesOutdatedFileVersions(StackChanges changes)
     {
-        var currentIds = steps.Secrets.Concat(steps.Configs).Select(file => file.Before?.Id).ToHashSet();
-        return steps.Services.SelectMany(step => SpecContainers.Containers(step.Before?.Spec.TaskTemplate))
+        var currentIds = changes.Secrets.Concat(changes.Configs).Select(file => file.Current?.Id).ToHashSet();
+        return changes.Services.SelectMany(change => SpecContainers.Containers(change.Current?.Spec.TaskTemplate))
             .SelectMany(container => (container.Secrets ?? []).Select(secret => secret.SecretId)
                 .Concat((container.Configs ?? []).Select(config => config.ConfigId)))
             .Any(id => !currentIds.Contains(id));
     }
 
-    private static bool HasNewImage(ServiceStep step) => step.Before is { } before
-        && before.Spec.TaskTemplate.Containers().Zip(step.Wanted.TaskTemplate.Containers()).Any(pair =>
+    private static bool HasNewImage(ServiceChange change) => change.Current is { } current
+        && current.Spec.TaskTemplate.Containers().Zip(change.Desired.TaskTemplate.Containers()).Any(pair =>
             pair.First.Image?.Split('@') is [_, var oldDigest] && pair.Second.Image?.Split('@') is [_, var newDigest]
             && oldDigest != newDigest);
 

@@ -14,35 +14,35 @@ internal static class KubeListing
 
     /// <returns>in the order of the kinds, and then by name</returns>
     public static async Task<IReadOnlyList<KubeRow>> ReadAsync(
-        Invocation run, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
+        Invocation cli, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
     {
-        var services = await run.Api.ListServicesAsync(null, withStatus: true, ct);
+        var services = await cli.Api.ListServicesAsync(null, withStatus: true, ct);
         var workloads = services.Select(service => new KubeWorkload(service)).ToList();
         var listed = workloads.FindAll(item => item.Name.Kind != KubeKind.Pod && kinds.Contains(item.Name.Kind));
         var listsPods = kinds.Contains(KubeKind.Pod) && workloads.Count > 0;
         IReadOnlyList<TaskDto> allTasks =
-            listsPods || listed.Count > 0 ? await run.Api.ListTasksAsync(listsPods ? [] : ActiveFilters, ct) : [];
+            listsPods || listed.Count > 0 ? await cli.Api.ListTasksAsync(listsPods ? [] : ActiveFilters, ct) : [];
         var tasks = allTasks.ToLookup(task => task.ServiceId);
         var rows = new List<KubeRow>();
         if (listed.Count > 0)
         {
-            var upToDate = (await run.Api.ListTasksAsync([new("_up-to-date", "true"), .. ActiveFilters], ct))
+            var upToDate = (await cli.Api.ListTasksAsync([new("_up-to-date", "true"), .. ActiveFilters], ct))
                 .Select(task => task.Id).ToHashSet(StringComparer.Ordinal);
-            upToDate.ExceptWith((await PodDeletion.PendingAsync(run, listed, ct)).Select(task => task.Id));
-            rows.AddRange(listed.Select(item => WorkloadRows.Of(item, tasks[item.Service.Id], upToDate, run.Now)));
+            upToDate.ExceptWith((await PodDeletion.PendingAsync(cli, listed, ct)).Select(task => task.Id));
+            rows.AddRange(listed.Select(item => WorkloadRows.Of(item, tasks[item.Service.Id], upToDate, cli.Now)));
         }
         if (listsPods)
         {
-            var hosts = (await run.Api.ListNodesAsync(null, ct))
+            var hosts = (await cli.Api.ListNodesAsync(null, ct))
                 .ToDictionary(node => node.Id, node => node.Description.Hostname ?? node.Id, StringComparer.Ordinal);
             rows.AddRange(workloads.SelectMany(item => PodRows.Of(item, tasks[item.Service.Id], hosts)));
         }
         if (kinds.Contains(KubeKind.Autoscaler))
             foreach (var item in workloads.Where(item => AutoscaledService.PolicyOf(item.Service.Spec) is not null))
-                if ((await run.Api.ExplainServiceAsync(item.Service.Id, ct)).Autoscaling is { } scaling)
+                if ((await cli.Api.ExplainServiceAsync(item.Service.Id, ct)).Autoscaling is { } scaling)
                     rows.Add(AutoscalerRows.Of(item, scaling));
         if (kinds.Contains(KubeKind.Service))
-            rows.AddRange(KubeServiceRows.Of(await StackState.TryListNamesAsync(run, null, ct), services));
+            rows.AddRange(KubeServiceRows.Of(await StackState.TryListNamesAsync(cli, null, ct), services));
         return
         [
             .. kinds.SelectMany(kind =>

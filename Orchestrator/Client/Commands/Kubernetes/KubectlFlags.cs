@@ -24,8 +24,8 @@ internal static class KubectlFlags
     }
 
     /// <returns>the suffix that kubectl appends to each line of a dry run; null if this is not a dry run</returns>
-    public static string? DryRunSuffix(Invocation run) =>
-        run.Choice(DryRun, "client", "server", "none", "true", "false") switch
+    public static string? DryRunSuffix(Invocation cli) =>
+        cli.Choice(DryRun, "client", "server", "none", "true", "false") switch
         {
             null or "none" or "false" => null,
             "server" => " (server dry run)",

@@ -7,9 +7,9 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class PodDeletion
 {
     /// <returns>false if there is no such pod</returns>
-    public static async Task<bool> TryAsync(Invocation run, KubeName name, bool isDryRun, CancellationToken ct)
+    public static async Task<bool> TryAsync(Invocation cli, KubeName name, bool isDryRun, CancellationToken ct)
     {
-        if (KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name) is not { } pod)
+        if (KubeListing.Find(await KubeListing.ReadAsync(cli, [KubeKind.Pod], ct), name) is not { } pod)
             return false;
         // Find also matches the name in the pod's manifest. Several stacks can use that name, so repeating the command
         // could delete another pod. Such a match is accepted only for a StatefulSet's pod, whose name is unique. Only
@@ -17,14 +17,14 @@ internal static class PodDeletion
         if (pod.Name != name && pod.TaskName is null)
             return false;
         if (!isDryRun)
-            await run.Api.ReplaceTaskAsync(pod.Id, ct);
+            await cli.Api.ReplaceTaskAsync(pod.Id, ct);
         return true;
     }
 
     /// <summary>The outdated pods that are updated only when deleted. May include pods of other workloads.</summary>
     public static async Task<IReadOnlyList<TaskDto>> PendingAsync(
-        Invocation run, IEnumerable<KubeWorkload> workloads, CancellationToken ct) =>
+        Invocation cli, IEnumerable<KubeWorkload> workloads, CancellationToken ct) =>
         workloads.Any(workload => workload.Service.Spec.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
-            ? await run.Api.ListTasksAsync([new("_awaits-deletion", "true")], ct)
+            ? await cli.Api.ListTasksAsync([new("_awaits-deletion", "true")], ct)
             : [];
 }

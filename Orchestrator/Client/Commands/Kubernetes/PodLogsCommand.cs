@@ -28,24 +28,24 @@ internal static class PodLogsCommand
         return flag;
     }
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var lines = LogView.Selection(run);
-        var isQualified = run.Arguments[0].Contains('/', StringComparison.Ordinal);
-        var name = isQualified ? KubeName.Parse(run.Arguments)[0] : new KubeName(KubeKind.Pod, run.Arguments[0]);
-        var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
+        var lines = LogView.Selection(cli);
+        var isQualified = cli.Arguments[0].Contains('/', StringComparison.Ordinal);
+        var name = isQualified ? KubeName.Parse(cli.Arguments)[0] : new KubeName(KubeKind.Pod, cli.Arguments[0]);
+        var services = await cli.Api.ListServicesAsync(null, withStatus: false, ct);
         var workload = name.Kind != KubeKind.Pod ? KubeWorkload.Find(services, name).Service
             : services.FirstOrDefault(service => service.Spec.Name == name.Name);
         if (workload is not null)
-            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, workload.Id), lines, [workload], ct);
-        var pod = KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name)
+            return await LogView.ShowAsync(cli, new LogTarget(LogScope.Service, workload.Id), lines, [workload], ct);
+        var pod = KubeListing.Find(await KubeListing.ReadAsync(cli, [KubeKind.Pod], ct), name)
             ?? throw name.NotFound("List the pods: swarmnet get pods");
-        var task = await run.Api.GetTaskAsync(pod.Id, ct);
-        var owner = await run.Api.GetServiceAsync(task.ServiceId!, ct);
+        var task = await cli.Api.GetTaskAsync(pod.Id, ct);
+        var owner = await cli.Api.GetServiceAsync(task.ServiceId!, ct);
         // In a crash loop, the pod is a replacement that has not started. The output is that of its predecessors.
         if (task is { DesiredState: "ready", Labels: { } labels } && labels.ContainsKey(LabelNames.RestartReplaces))
-            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, owner.Id),
+            return await LogView.ShowAsync(cli, new LogTarget(LogScope.Service, owner.Id),
                 lines with { Task = TextFormat.Slot(task) ?? task.NodeId }, [owner], ct);
-        return await LogView.ShowAsync(run, new LogTarget(LogScope.Task, pod.Id), lines, [owner], ct);
+        return await LogView.ShowAsync(cli, new LogTarget(LogScope.Task, pod.Id), lines, [owner], ct);
     }
 }

@@ -17,7 +17,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildStatus() => new(
         "rollout status", "Wait until all pods of a workload are up to date and ready.",
-        (run, ct) => ForEachWorkloadAsync(run, workload => StatusAsync(run, workload, ct), acceptsKind: false, ct))
+        (cli, ct) => ForEachWorkloadAsync(cli, workload => StatusAsync(cli, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout status deployment/web", "swarmnet rollout status --timeout 5m statefulset db"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -26,7 +26,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildUndo() => new(
         "rollout undo", "Restore an earlier pod template of a workload. Replicas, ports and domains stay as they are.",
-        (run, ct) => ForEachWorkloadAsync(run, workload => UndoAsync(run, workload, ct), acceptsKind: false, ct))
+        (cli, ct) => ForEachWorkloadAsync(cli, workload => UndoAsync(cli, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout undo deployment/web", "swarmnet rollout undo --to-revision 3 deployment web"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -35,7 +35,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildRestart() => new(
         "rollout restart", "Replace all pods of a workload through a rolling update.",
-        (run, ct) => ForEachWorkloadAsync(run, workload => RestartAsync(run, workload, ct), acceptsKind: true, ct))
+        (cli, ct) => ForEachWorkloadAsync(cli, workload => RestartAsync(cli, workload, ct), acceptsKind: true, ct))
     {
         Examples = ["swarmnet rollout restart deployment/web", "swarmnet rollout restart -n shop deployment"],
         Usage = "KIND [NAME...] | KIND/NAME...", MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -43,7 +43,7 @@ internal static class RolloutCommands
 
     public static CliCommand BuildHistory() => new(
         "rollout history", "List the stored revisions of a workload and the changes in each.",
-        (run, ct) => ForEachWorkloadAsync(run, workload => HistoryAsync(run, workload, ct), acceptsKind: false, ct))
+        (cli, ct) => ForEachWorkloadAsync(cli, workload => HistoryAsync(cli, workload, ct), acceptsKind: false, ct))
     {
         Examples = ["swarmnet rollout history deployment/web"],
         Usage = Targets, MinArguments = 1, MaxArguments = CliCommand.Unlimited,
@@ -52,33 +52,33 @@ internal static class RolloutCommands
     /// <summary>Finds all workloads first, so that a misspelt name changes nothing.</summary>
     /// <param name="acceptsKind">a kind without a name selects all its workloads</param>
     private static async Task<int> ForEachWorkloadAsync(
-        Invocation run, Func<KubeWorkload, Task<int>> act, bool acceptsKind, CancellationToken ct)
+        Invocation cli, Func<KubeWorkload, Task<int>> act, bool acceptsKind, CancellationToken ct)
     {
-        var names = KubeName.Parse(run.Arguments);
+        var names = KubeName.Parse(cli.Arguments);
         if (names.Count == 0 && !acceptsKind)
-            throw CliException.Usage("a name must follow the kind", null, $"Write it like {run.Arguments[0]}/web.");
+            throw CliException.Usage("a name must follow the kind", null, $"Write it like {cli.Arguments[0]}/web.");
         var kinds = names.Count > 0
             ? names.Select(name => name.Kind).ToList()
-            : run.Arguments[0].Split(',').Select(KubeKind.Parse).ToList();
+            : cli.Arguments[0].Split(',').Select(KubeKind.Parse).ToList();
         if (kinds.Find(kind => kind.Name is not ("Deployment" or "StatefulSet" or "DaemonSet")) is { } other)
             throw CliException.Usage($"{other.Plural} have no rollouts: use a deployment, statefulset or daemonset");
-        var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
+        var services = await cli.Api.ListServicesAsync(null, withStatus: false, ct);
         var allOfKinds = services.Select(service => new KubeWorkload(service))
             .Where(item => kinds.Contains(item.Name.Kind)).OrderBy(item => item.Name.Name, StringComparer.Ordinal);
         var named = names.Select(name => KubeWorkload.Find(services, name)).Distinct();
         var workloads = names.Count > 0 ? named.ToList() : allOfKinds.ToList();
         if (workloads.Count == 0)
-            run.Error.WriteLine("No resources found");
+            cli.Error.WriteLine("No resources found");
         foreach (var workload in workloads)
             if (await act(workload) is not ExitCode.Ok and var exitCode)
                 return exitCode;
         return ExitCode.Ok;
     }
 
-    private static async Task<int> StatusAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    private static async Task<int> StatusAsync(Invocation cli, KubeWorkload workload, CancellationToken ct)
     {
-        var timeout = ConvergenceOptions.Timeout(run);
-        var watcher = new ConvergenceWatcher(run, ProgressPrinter.For(run.Context));
+        var timeout = ConvergenceOptions.Timeout(cli);
+        var watcher = new ConvergenceWatcher(cli, ProgressPrinter.For(cli.Context));
         var exitCode = await watcher.WatchAsync(
             workload.Service.Id, isRollback: false, timeout == TimeSpan.Zero ? null : timeout, ct);
         if (exitCode != ExitCode.Ok)
@@ -87,38 +87,38 @@ internal static class RolloutCommands
         // The watcher also returns when an update pauses after its canaries.
         if (watcher.LastSeen is { UpdateState: "paused" } paused)
             throw new CliException(ExitCode.NotConverged, $"the rollout of {name} is paused: {paused.UpdateMessage}");
-        var pending = await PodDeletion.PendingAsync(run, [workload], ct);
+        var pending = await PodDeletion.PendingAsync(cli, [workload], ct);
         var outdated = pending.Count(task => task.ServiceId == workload.Service.Id);
         if (outdated > 0)
             throw new CliException(
                 ExitCode.NotConverged,
                 $"{name} has the update strategy OnDelete, and {DecisionText.Count(outdated, "pod")} with an old "
                 + "template", null, $"Delete them one by one, or run: swarmnet rollout restart {workload.Name}");
-        run.Out.WriteLine($"{name} successfully rolled out");
-        await run.Out.FlushAsync(ct);
+        cli.Out.WriteLine($"{name} successfully rolled out");
+        await cli.Out.FlushAsync(ct);
         return ExitCode.Ok;
     }
 
     /// <summary>Sends an update, because a rollback would also restore replicas, ports and domains.</summary>
-    private static async Task<int> UndoAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    private static async Task<int> UndoAsync(Invocation cli, KubeWorkload workload, CancellationToken ct)
     {
         var service = workload.Service;
-        var earlier = run.Count(ToRevision) is > 0 and var number
-            ? await run.Api.GetRevisionSpecAsync(service.Id, number, ct) ?? throw new CliException(
+        var earlier = cli.Count(ToRevision) is > 0 and var number
+            ? await cli.Api.GetRevisionSpecAsync(service.Id, number, ct) ?? throw new CliException(
                 ExitCode.NotFound, $"{workload.Name} has no stored revision {Numbers.Text(number)}", null,
                 $"See: swarmnet rollout history {workload.Name}")
-            : await PreviousAsync(run, service, ct)
+            : await PreviousAsync(cli, service, ct)
                 ?? throw new CliException(ExitCode.Failed, $"{workload.Name} has no earlier pod template");
         var isSame = HaveSameTemplate(earlier, service.Spec);
         if (!isSame)
         {
             var spec = FileIds.Fill(
                 WithPodTemplateOf(earlier, service.Spec),
-                await CurrentIdsAsync(run, TaskFileClient.Secret, [.. earlier.SecretNames()], ct),
-                await CurrentIdsAsync(run, TaskFileClient.Config, [.. earlier.ConfigNames()], ct));
-            await ServiceUpdateCalls.UpdateAsync(run, service with { Spec = spec }, rollback: false, auth: null, ct);
+                await CurrentIdsAsync(cli, SecretOrConfigClient.Secret, [.. earlier.SecretNames()], ct),
+                await CurrentIdsAsync(cli, SecretOrConfigClient.Config, [.. earlier.ConfigNames()], ct));
+            await ServiceUpdateCalls.UpdateAsync(cli, service with { Spec = spec }, rollback: false, auth: null, ct);
         }
-        run.Out.WriteLine(isSame
+        cli.Out.WriteLine(isSame
             ? $"{workload.Name} skipped rollback (current template already matches that revision)"
             : $"{workload.Name} rolled back");
         return ExitCode.Ok;
@@ -126,9 +126,9 @@ internal static class RolloutCommands
 
     /// <summary>Secret or config IDs by name. A revision's own IDs may be outdated after a rotation.</summary>
     private static async Task<Dictionary<string, string>> CurrentIdsAsync(
-        Invocation run, ArgumentKind kind, List<string> names, CancellationToken ct)
+        Invocation cli, ArgumentKind kind, List<string> names, CancellationToken ct)
     {
-        var files = names.Count == 0 ? [] : await run.Api.ListFilesAsync(kind, null, ct);
+        var files = names.Count == 0 ? [] : await cli.Api.ListFilesAsync(kind, null, ct);
         return names.ToDictionary(name => name, name => files.FirstOrDefault(file => file.Spec.Name == name)?.Id
             ?? throw new CliException(
                 ExitCode.NotFound, $"that revision uses {kind.Name} {name}, which no longer exists", null,
@@ -136,12 +136,12 @@ internal static class RolloutCommands
     }
 
     /// <summary>Skips revisions that changed only the replicas, ports, domains, or secret and config IDs.</summary>
-    private static async Task<ServiceSpecDto?> PreviousAsync(Invocation run, ServiceDto service, CancellationToken ct)
+    private static async Task<ServiceSpecDto?> PreviousAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
         if (service.PreviousSpec is { } previous && !HaveSameTemplate(previous, service.Spec))
             return previous;
-        foreach (var revision in (await run.Api.ListRevisionsAsync(service.Id, ct)).Reverse().Skip(1))
-            if (await run.Api.GetRevisionSpecAsync(service.Id, revision.Number, ct) is { } spec
+        foreach (var revision in (await cli.Api.ListRevisionsAsync(service.Id, ct)).Reverse().Skip(1))
+            if (await cli.Api.GetRevisionSpecAsync(service.Id, revision.Number, ct) is { } spec
                 && !HaveSameTemplate(spec, service.Spec))
                 return spec;
         return null;
@@ -169,7 +169,7 @@ internal static class RolloutCommands
     private static bool IsPodLabel(string label) => label == StackLabels.Image || label == ServiceOptions.Pull.Label
         || ServiceOptions.Find(label) is { ReplacesTasks: true };
 
-    private static async Task<int> RestartAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    private static async Task<int> RestartAsync(Invocation cli, KubeWorkload workload, CancellationToken ct)
     {
         var spec = workload.Service.Spec;
         var image = spec.Container().Image;
@@ -177,24 +177,24 @@ internal static class RolloutCommands
         // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
         if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written
             && written == ImagePinning.StripDigest(image) && written != image && !ImageFlags.MayBePreloaded(spec))
-            await ImagePinning.PinAsync(run, spec, isExplicit: false, auth: null, image, ct);
-        await ServiceUpdateCalls.UpdateAsync(run, workload.Service, rollback: false, auth: null, ct);
-        run.Out.WriteLine($"{workload.Name} restarted");
+            await ImagePinning.PinAsync(cli, spec, isExplicit: false, auth: null, image, ct);
+        await ServiceUpdateCalls.UpdateAsync(cli, workload.Service, rollback: false, auth: null, ct);
+        cli.Out.WriteLine($"{workload.Name} restarted");
         return ExitCode.Ok;
     }
 
-    private static async Task<int> HistoryAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
+    private static async Task<int> HistoryAsync(Invocation cli, KubeWorkload workload, CancellationToken ct)
     {
         var table = new TextTable();
         table.Add("REVISION", "CHANGE-CAUSE");
-        foreach (var revision in await run.Api.ListRevisionsAsync(workload.Service.Id, ct))
+        foreach (var revision in await cli.Api.ListRevisionsAsync(workload.Service.Id, ct))
         {
             var changes = (revision.Changes ?? []).Where(change => change.Field != $"Labels.{StackLabels.Image}");
             var cause = string.Join("; ", changes.Select(SpecChanges.Line));
             table.Add(Numbers.Text(revision.Number), cause.Length > 0 ? cause : KubeRow.None);
         }
-        run.Out.WriteLine(workload.Name);
-        table.WriteTo(run.Out);
+        cli.Out.WriteLine(workload.Name);
+        table.WriteTo(cli.Out);
         return ExitCode.Ok;
     }
 }

@@ -8,14 +8,14 @@ internal sealed class BinarySource
     private readonly IReadOnlyList<MachineBinary> _files = [];
     private readonly MachineRelease? _release;
 
-    public BinarySource(Invocation run)
+    public BinarySource(Invocation cli)
     {
-        if (run.Text(MachineRelease.FlagName) is not { } location)
-            _files = MachineBinary.Load(run);
-        else if (run.Has(MachineBinary.FlagName))
+        if (cli.Text(MachineRelease.FlagName) is not { } location)
+            _files = MachineBinary.Load(cli);
+        else if (cli.Has(MachineBinary.FlagName))
             throw CliException.Usage($"{MachineRelease.FlagName} cannot be combined with {MachineBinary.FlagName}");
         else
-            _release = new MachineRelease(run, location);
+            _release = new MachineRelease(cli, location);
     }
 
     public static Option[] Flags() =>

@@ -8,7 +8,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>Checks and plans all hosts before changing any. If there is no cluster, one host bootstraps it.</summary>
-internal sealed class MachineAdd(Invocation run, MachineGroup group)
+internal sealed class MachineAdd(Invocation cli, MachineGroup group)
 {
     private const string NewCluster = "--new-cluster";
     private const string NoContext = "--no-context";
@@ -18,7 +18,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<Machine, AddPlan> _plans = [];
-    private readonly MachineRecords _records = new(run.Context);
+    private readonly MachineRecords _records = new(cli.Context);
 
     public static CliCommand Build() => new(
         "machine add",
@@ -43,15 +43,15 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.Has(NewCluster) && (run.IsOn(NoContext) || (run.Globals.Context ?? run.Globals.Host) is not null))
+        if (cli.Has(NewCluster) && (cli.IsOn(NoContext) || (cli.Globals.Context ?? cli.Globals.Host) is not null))
             throw CliException.Usage($"{NewCluster} cannot be combined with {NoContext}, --context or --host");
-        if (run.Text(Advertise) is { } text && text.Contains('/', StringComparison.Ordinal)
+        if (cli.Text(Advertise) is { } text && text.Contains('/', StringComparison.Ordinal)
             && !IPNetwork.TryParse(text, out _))
             throw CliException.Usage($"{Advertise} {text} is not a valid subnet, such as 10.0.1.0/24");
-        using var group = new MachineGroup(run, run.Arguments.Select(MachineCommands.ParseHost));
-        await new MachineAdd(run, group).AddAsync(new BinarySource(run), ct);
+        using var group = new MachineGroup(cli, cli.Arguments.Select(MachineCommands.ParseHost));
+        await new MachineAdd(cli, group).AddAsync(new BinarySource(cli), ct);
         group.ThrowIfFailed("Fix the errors above and run the same command again; finished steps are skipped.");
         return ExitCode.Ok;
     }
@@ -59,13 +59,13 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
     private async Task AddAsync(BinarySource source, CancellationToken ct)
     {
         // Use the selected context's cluster, else that of a manager among the hosts, else bootstrap a new one.
-        var selected = run.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(run, ct);
+        var selected = cli.Has(NewCluster) ? null : await MachineCommands.SelectedClusterAsync(cli, ct);
         await group.ConnectAsync(ct);
         var binaries = await source.LoadAsync(group, ct);
         var manager = selected is null ? FindManager() : null;
         var bootstrapHost = selected is null && manager is null ? ChooseBootstrapHost() : null;
         var nodes = bootstrapHost is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
-        var planner = new AddPlanner(nodes, binaries, run.IsOn("--manager"), run.Text(Advertise));
+        var planner = new AddPlanner(nodes, binaries, cli.IsOn("--manager"), cli.Text(Advertise));
         foreach (var machine in group.All)
             group.Try(machine, () => Plan(planner, machine, machine == bootstrapHost));
         if (bootstrapHost?.Failure is not null)
@@ -73,20 +73,20 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         manager ??= bootstrapHost;
         var cluster = selected ?? manager!.Api;
         await CheckFirewallsAsync(bootstrapHost is null ? cluster : null, nodes, planner, ct);
-        var context = manager is null || run.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
+        var context = manager is null || cli.IsOn(NoContext) ? null : ContextFor(manager, nodes.Count);
         if (group.IsDryRun)
             PrintPlans(manager, context);
         else
             await ApplyAsync(cluster, manager, bootstrapHost, context, ct);
     }
 
-    private Machine? FindManager() => group.All.Take(run.Has(NewCluster) ? 1 : group.All.Count)
+    private Machine? FindManager() => group.All.Take(cli.Has(NewCluster) ? 1 : group.All.Count)
         .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
 
     /// <summary>Always the first host: if it is only unreachable, another host would create a second cluster.</summary>
     private Machine ChooseBootstrapHost()
     {
-        if (!run.Has(NewCluster) && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
+        if (!cli.Has(NewCluster) && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
             throw new CliException(
                 ExitCode.Conflict, $"{member.Name} belongs to a cluster, but none of its managers can be used", null,
                 "Select that cluster's context, or name one of its running, unlocked managers. To create a second "
@@ -96,9 +96,9 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
 
     private MachineContext ContextFor(Machine manager, int nodeCount)
     {
-        var context = new MachineContext(run, manager, run.Text(NewCluster));
+        var context = new MachineContext(cli, manager, cli.Text(NewCluster));
         // An existing cluster is accepted only on a rerun: its context exists, or no second host has joined yet.
-        if (run.Has(NewCluster) && nodeCount > 1 && !context.Exists)
+        if (cli.Has(NewCluster) && nodeCount > 1 && !context.Exists)
             throw new CliException(
                 ExitCode.Conflict, $"{manager.Name} is a manager of an existing cluster; nothing was changed", null,
                 $"Name another host first, or omit {NewCluster} to add the hosts to that cluster.");
@@ -123,7 +123,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         foreach (var machine in group.Working)
             foreach (var step in _plans[machine].Describe(machine.Facts)
                 .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"))
-                run.Out.WriteLine($"{machine.Name}: {step}");
+                cli.Out.WriteLine($"{machine.Name}: {step}");
     }
 
     private async Task ApplyAsync(

@@ -15,16 +15,16 @@ internal sealed record MachineBinary(ReadOnlyMemory<byte> Content, string Digest
     private const int MachineOffset = 18;
 
     /// <summary>The files of <c>--binary</c>, or else this program.</summary>
-    public static IReadOnlyList<MachineBinary> Load(Invocation run)
+    public static IReadOnlyList<MachineBinary> Load(Invocation cli)
     {
-        var paths = run.List(FlagName);
+        var paths = cli.List(FlagName);
         var binaries = paths.DefaultIfEmpty("/proc/self/exe").Select(path =>
         {
             try
             {
                 if (paths.Count == 0 && !OperatingSystem.IsLinux())
                     throw new FormatException("it is not a Linux executable");
-                using var file = run.Context.OpenFile(Path.GetFullPath(path, run.Context.Folder));
+                using var file = cli.Context.OpenFile(Path.GetFullPath(path, cli.Context.Folder));
                 return Read(file, file.CanSeek ? file.Length : 0);
             }
             catch (Exception e) when (

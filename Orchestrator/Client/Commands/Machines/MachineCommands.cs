@@ -57,15 +57,15 @@ internal static class MachineCommands
 
     /// <summary>Fails if the selected cluster does not respond, so that no second one is created by accident.</summary>
     /// <returns>null if no context or host is selected and this computer is not a manager</returns>
-    public static async Task<ApiClient?> SelectedClusterAsync(Invocation run, CancellationToken ct)
+    public static async Task<ApiClient?> SelectedClusterAsync(Invocation cli, CancellationToken ct)
     {
-        var isImplicit = run.Globals.Host is null && run.Address.ToString() == ApiAddress.Default;
-        if (isImplicit && !HasLocalDaemon(run))
+        var isImplicit = cli.Globals.Host is null && cli.Address.ToString() == ApiAddress.Default;
+        if (isImplicit && !HasLocalDaemon(cli))
             return null;
         try
         {
-            var info = (await run.Api.GetInfoAsync(ct)).Swarm;
-            return isImplicit && info is { ControlAvailable: false, LocalNodeState: not "locked" } ? null : run.Api;
+            var info = (await cli.Api.GetInfoAsync(ct)).Swarm;
+            return isImplicit && info is { ControlAvailable: false, LocalNodeState: not "locked" } ? null : cli.Api;
         }
         catch (CliException e) when (!isImplicit)
         {
@@ -73,7 +73,7 @@ internal static class MachineCommands
         }
     }
 
-    public static bool HasLocalDaemon(Invocation run) => run.Context.PathExists(ApiAddress.Default["unix://".Length..]);
+    public static bool HasLocalDaemon(Invocation cli) => cli.Context.PathExists(ApiAddress.Default["unix://".Length..]);
 
     public static string? Label(NodeDto node, string name) => node.Description.Engine.Labels?.GetValueOrDefault(name);
 
@@ -85,10 +85,10 @@ internal static class MachineCommands
         Flags = [Flag.Quiet("Only print names"), Flag.Format("table, json, or a template like '{{.SSH}}'")],
     };
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        var nodes = await run.Api.ListNodesAsync(null, ct);
-        var records = new MachineRecords(run.Context);
+        var nodes = await cli.Api.ListNodesAsync(null, ct);
+        var records = new MachineRecords(cli.Context);
         new ListView<NodeDto>(
             [
                 new("ID", "ID", node => node.Id),
@@ -101,7 +101,7 @@ internal static class MachineCommands
                 new("Address", "ADDRESS", node => node.Status.Addr ?? ""),
             ],
             ["Name", "SSH", "Role", "Status", "Version", "Architecture", "Address"])
-            .Write(run, [.. nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance)], NameSearch.NameOf);
+            .Write(cli, [.. nodes.OrderBy(NameSearch.NameOf, NaturalOrder.Instance)], NameSearch.NameOf);
         return ExitCode.Ok;
     }
 }

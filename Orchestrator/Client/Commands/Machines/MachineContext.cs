@@ -8,15 +8,15 @@ internal sealed class MachineContext
 {
     private const string Grant = "give the account access to the daemon's socket, which amounts to root access";
 
-    private readonly Invocation _run;
+    private readonly Invocation _cli;
     private readonly Machine _manager;
     private readonly ContextStore _store;
     private readonly string _name;
 
     /// <exception cref="CliException">the name is not valid, or belongs to another address</exception>
-    public MachineContext(Invocation run, Machine manager, string? name)
+    public MachineContext(Invocation cli, Machine manager, string? name)
     {
-        (_run, _manager, _store) = (run, manager, ContextStore.Of(run.Context));
+        (_cli, _manager, _store) = (cli, manager, ContextStore.Of(cli.Context));
         _name = ContextStore.CheckName(name ?? manager.Facts.Hostname);
         Exists = _store.Contains(_name);
         if (Exists && !_store.Read(_name).Hosts.Contains(manager.Address.ToString(), StringComparer.Ordinal))
@@ -51,7 +51,7 @@ internal sealed class MachineContext
             return;
         using var storeLock = await _store.LockAsync(ct);
         _store.Write(_name, new ClusterContext { Hosts = [_manager.Address.ToString()] });
-        if (_store.Current() == ContextStore.Default && !MachineCommands.HasLocalDaemon(_run))
+        if (_store.Current() == ContextStore.Default && !MachineCommands.HasLocalDaemon(_cli))
         {
             _store.Use(_name);
             _manager.Report($"created the context {_name}, which is now the current context");

@@ -29,7 +29,7 @@ internal sealed class MachineFirewalls(
         }
     }
 
-    private FirewallNeeds NeedsOf(Machine machine)
+    private RequiredPorts NeedsOf(Machine machine)
     {
         var self = nodes.FirstOrDefault(node => node.Id == machine.Info?.Swarm.NodeId);
         var joining = plans.Keys.Where(other => other != machine && !other.IsMember).ToList();

@@ -11,25 +11,25 @@ internal sealed class MachineGroup : IDisposable
 
     private const int MaxParallel = 10;
 
-    private readonly Invocation _run;
+    private readonly Invocation _cli;
     private readonly Lock _printLock = new();
     private readonly string? _filePassword;
     private string? _typedPassword;
 
-    public MachineGroup(Invocation run, IEnumerable<SshAddress> addresses)
+    public MachineGroup(Invocation cli, IEnumerable<SshAddress> addresses)
     {
-        _run = run;
-        _filePassword = run.Text(PasswordFlag) is { } path
-            ? CredentialFile.Read(run.Context, path, PasswordFlag, ParsePassword)
+        _cli = cli;
+        _filePassword = cli.Text(PasswordFlag) is { } path
+            ? CredentialFile.Read(cli.Context, path, PasswordFlag, ParsePassword)
             : null;
-        All = [.. addresses.Distinct().Select(address => new Machine(address, run.Context, Print))];
+        All = [.. addresses.Distinct().Select(address => new Machine(address, cli.Context, Print))];
     }
 
     public IReadOnlyList<Machine> All { get; }
 
     public IEnumerable<Machine> Working => All.Where(machine => machine.Failure is null);
 
-    public bool IsDryRun => _run.IsOn(DryRunFlag);
+    public bool IsDryRun => _cli.IsOn(DryRunFlag);
 
     /// <summary>Logs in to one host at a time, because ssh and sudo may prompt on the terminal.</summary>
     public async Task ConnectAsync(CancellationToken ct)
@@ -100,13 +100,13 @@ internal sealed class MachineGroup : IDisposable
         machine.Failure = error;
         lock (_printLock)
             new CliException(error.ExitCode, $"{machine.Name}: {error.Message}", error.Where, error.Fix)
-                .WriteTo(_run.Error);
+                .WriteTo(_cli.Error);
     }
 
     private void Print(string line)
     {
         lock (_printLock)
-            _run.Error.WriteLine(line);
+            _cli.Error.WriteLine(line);
     }
 
     private string Password(Machine machine, int failures)
@@ -116,7 +116,7 @@ internal sealed class MachineGroup : IDisposable
                 ? _filePassword
                 : throw new CliException(ExitCode.Failed, $"sudo refused the password in {PasswordFlag}");
         var previous = failures == 0 ? _typedPassword : null;
-        var typed = _run.Context.ReadSecret(
+        var typed = _cli.Context.ReadSecret(
             $"{(failures > 0 ? "Wrong password. " : "")}sudo password for {machine.Name}"
             + (previous is null ? ": " : " (Enter repeats the previous one): "));
         return _typedPassword = (typed is "" ? previous : typed) ?? throw new CliException(

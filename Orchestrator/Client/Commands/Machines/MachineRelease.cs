@@ -12,17 +12,17 @@ internal sealed class MachineRelease
 
     private const string Checksums = "SHA256SUMS";
 
-    private readonly Invocation _run;
+    private readonly Invocation _cli;
     private readonly string _location;
     private readonly bool _isRemote;
 
     /// <param name="location">a URL or a folder</param>
-    public MachineRelease(Invocation run, string location)
+    public MachineRelease(Invocation cli, string location)
     {
-        _run = run;
+        _cli = cli;
         if (location.Length > 0 && !location.Contains("://", StringComparison.Ordinal))
         {
-            _location = Path.GetFullPath(location, run.Context.Folder);
+            _location = Path.GetFullPath(location, cli.Context.Folder);
             return;
         }
         // The text is not repeated, because it may hold a password.
@@ -30,7 +30,7 @@ internal sealed class MachineRelease
             || url is not { Scheme: "https" or "http" or "file", UserInfo: "", Query: "", Fragment: "" })
             throw CliException.Usage($"{FlagName} needs a folder, or its https:// URL without a login or a query");
         if (url is { Scheme: "http", IsLoopback: false })
-            run.Error.WriteLine("Warning: over http://, checksums detect damage but not tampering; use https://");
+            cli.Error.WriteLine("Warning: over http://, checksums detect damage but not tampering; use https://");
         _isRemote = !url.IsFile;
         _location = _isRemote ? url.AbsoluteUri : url.LocalPath;
     }
@@ -46,7 +46,7 @@ internal sealed class MachineRelease
             foreach (var architecture in architectures.Distinct().Where(archives.ContainsKey))
             {
                 (file, var digest) = archives[architecture];
-                _run.Error.WriteLine($"reading {PathOf(file)}");
+                _cli.Error.WriteLine($"reading {PathOf(file)}");
                 var archive = await ReadAsync(file, ct);
                 if (Convert.ToHexStringLower(SHA256.HashData(archive)) != digest)
                     throw new FormatException($"its checksum differs from the one in {Checksums}");
@@ -91,5 +91,5 @@ internal sealed class MachineRelease
     private string PathOf(string file) => Path.Join(_location, file);
 
     private async Task<byte[]> ReadAsync(string file, CancellationToken ct) =>
-        _isRemote ? await _run.Context.Download(new Uri(PathOf(file)), ct) : _run.Context.ReadFile(PathOf(file));
+        _isRemote ? await _cli.Context.Download(new Uri(PathOf(file)), ct) : _cli.Context.ReadFile(PathOf(file));
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Machines;
 /// <summary>Checks all hosts, then removes one at a time: workers first, and the connected manager last.</summary>
 /// <param name="namedNodes">the nodes that the arguments name, by their SSH destination</param>
 internal sealed class MachineRemove(
-    Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster,
+    Invocation cli, MachineGroup group, MachineRecords records, ApiClient cluster,
     ILookup<SshAddress, NodeDto> namedNodes)
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromMinutes(10);
@@ -29,18 +29,18 @@ internal sealed class MachineRemove(
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var records = new MachineRecords(run.Context);
-        var cluster = run.Api;
+        var records = new MachineRecords(cli.Context);
+        var cluster = cli.Api;
         var nodes = await cluster.ListNodesAsync(null, ct);
         using var group = new MachineGroup(
-            run, run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
-        var namedNodes = run.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
+            cli, cli.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records)));
+        var namedNodes = cli.Arguments.Where(text => MachineCommands.NodeNamed(text, nodes) is not null).ToLookup(
             text => MachineCommands.Resolve(text, nodes, records), text => MachineCommands.NodeNamed(text, nodes)!);
         await group.ConnectAsync(ct);
         group.ThrowIfFailed("No host was removed. For a host that is gone for good: swarmnet node rm --force NODE");
-        await new MachineRemove(run, group, records, cluster, namedNodes).RemoveAsync(ct);
+        await new MachineRemove(cli, group, records, cluster, namedNodes).RemoveAsync(ct);
         return ExitCode.Ok;
     }
 
@@ -63,7 +63,7 @@ internal sealed class MachineRemove(
         if (group.IsDryRun)
             foreach (var machine in order)
                 foreach (var step in plans[machine].Describe())
-                    run.Out.WriteLine($"{machine.Name}: {step}");
+                    cli.Out.WriteLine($"{machine.Name}: {step}");
         else
             await RemoveInOrderAsync(order, connectedNodeId, ct);
     }
@@ -89,10 +89,10 @@ internal sealed class MachineRemove(
         RemovalPlanner.RequireNamed(node, expected);
         if (node is null)
             return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
-        var data = await NodeVolumes.CheckRemovalAsync(run, node.Id, ct);
+        var data = await NodeVolumes.CheckRemovalAsync(cli, node.Id, ct);
         var plan = RemovalPlanner.Plan(
-            node, machine.Info?.Swarm.NodeId == node.Id, nodes, data.Volumes, run.IsOn("--force"));
-        if (!plan.DeletesCluster && !run.IsOn("--force") && data.PathWarnings.Count > 0)
+            node, machine.Info?.Swarm.NodeId == node.Id, nodes, data.Volumes, cli.IsOn("--force"));
+        if (!plan.DeletesCluster && !cli.IsOn("--force") && data.PathWarnings.Count > 0)
             throw new CliException(
                 ExitCode.Conflict, "services keep data in folders on this host",
                 string.Join('\n', data.PathWarnings.Select(warning => $"Warning: {warning}")),
@@ -135,7 +135,7 @@ internal sealed class MachineRemove(
     {
         machine.Report("draining the node");
         await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
-        var views = await NamespaceView.AllAsync(run, ct);
+        var views = await NamespaceView.AllAsync(cli, ct);
         await machine.WaitAsync("drain", DrainTimeout, async () =>
         {
             var tasks = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);

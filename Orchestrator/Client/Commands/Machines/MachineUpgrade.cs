@@ -7,7 +7,7 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>Checks all hosts and copies (stages) the binary to them, and only then restarts one at a time.</summary>
-internal sealed class MachineUpgrade(Invocation run, MachineGroup group, MachineRecords records, TimeSpan timeout)
+internal sealed class MachineUpgrade(Invocation cli, MachineGroup group, MachineRecords records, TimeSpan timeout)
 {
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
 
@@ -41,19 +41,19 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var timeout = run.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
+        var timeout = cli.Parse("--timeout", text => DurationSyntax.TryParse(text, out var time) && time > TimeSpan.Zero
             ? time
             : throw new FormatException($"\"{text}\" is not a positive duration, such as 5m")) ?? DefaultTimeout;
-        var source = new BinarySource(run);
-        var records = new MachineRecords(run.Context);
-        var selected = await MachineCommands.SelectedClusterAsync(run, ct);
+        var source = new BinarySource(cli);
+        var records = new MachineRecords(cli.Context);
+        var selected = await MachineCommands.SelectedClusterAsync(cli, ct);
         var nodes = selected is null ? [] : await selected.ListNodesAsync(null, ct);
-        using var group = new MachineGroup(run, run.Arguments.Count > 0
-            ? run.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
+        using var group = new MachineGroup(cli, cli.Arguments.Count > 0
+            ? cli.Arguments.Select(text => MachineCommands.Resolve(text, nodes, records))
             : AllHosts(nodes, records));
-        await new MachineUpgrade(run, group, records, timeout).UpgradeAsync(selected, source, ct);
+        await new MachineUpgrade(cli, group, records, timeout).UpgradeAsync(selected, source, ct);
         return ExitCode.Ok;
     }
 
@@ -83,14 +83,14 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         {
             foreach (var machine in order)
                 foreach (var step in _plans[machine].Describe(machine.Facts))
-                    run.Out.WriteLine($"{machine.Name}: {step}");
+                    cli.Out.WriteLine($"{machine.Name}: {step}");
             return;
         }
         await group.InParallelAsync(order, machine => StageAsync(machine, ct), ct);
         group.ThrowIfFailed(NothingChanged);
         await RestartInOrderAsync(order, cluster, ct);
         if (nodes?.Where(node => _plans.Values.All(plan => plan.Node?.Id != node.Id)).ToList() is [_, ..] others)
-            run.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");
+            cli.Error.WriteLine($"Not part of this upgrade: {string.Join(", ", others.Select(NameSearch.NameOf))}");
     }
 
     private async Task RestartInOrderAsync(List<Machine> order, ApiClient? cluster, CancellationToken ct)
@@ -164,7 +164,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
     private async Task<string> WaitHealthyAsync(
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
     {
-        var (plan, clock) = (_plans[machine], run.Context.Clock);
+        var (plan, clock) = (_plans[machine], cli.Context.Clock);
         var version = _stagedVersions.GetValueOrDefault(machine);
         var isSameVersion = version is null || version == before.ServerVersion;
         var minHealthy = plan is { Node: not null, IsManager: false } && isSameVersion ? ReconnectTime : HealthyTime;

@@ -40,37 +40,37 @@ internal static class NetworkCreate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var request = new NetworkCreateDto
         {
-            Name = run.Arguments[0],
-            Driver = run.Text("--driver") ?? Overlay,
-            Scope = run.Text("--scope"),
-            EnableIpv4 = run.Has("--ipv4") ? run.IsOn("--ipv4") : null,
-            EnableIpv6 = run.Has("--ipv6") ? run.IsOn("--ipv6") : null,
-            Ipam = new() { Driver = run.Text("--ipam-driver"), Options = run.Map("--ipam-opt"), Config = Pools(run) },
-            Internal = run.IsOn("--internal"),
-            Attachable = run.IsOn("--attachable"),
-            Ingress = run.IsOn("--ingress"),
-            ConfigOnly = run.IsOn("--config-only"),
-            ConfigFrom = run.Text("--config-from") is { } from ? new() { Network = from } : null,
-            Options = run.Map("--opt"),
-            Labels = run.Map("--label"),
+            Name = cli.Arguments[0],
+            Driver = cli.Text("--driver") ?? Overlay,
+            Scope = cli.Text("--scope"),
+            EnableIpv4 = cli.Has("--ipv4") ? cli.IsOn("--ipv4") : null,
+            EnableIpv6 = cli.Has("--ipv6") ? cli.IsOn("--ipv6") : null,
+            Ipam = new() { Driver = cli.Text("--ipam-driver"), Options = cli.Map("--ipam-opt"), Config = Pools(cli) },
+            Internal = cli.IsOn("--internal"),
+            Attachable = cli.IsOn("--attachable"),
+            Ingress = cli.IsOn("--ingress"),
+            ConfigOnly = cli.IsOn("--config-only"),
+            ConfigFrom = cli.Text("--config-from") is { } from ? new() { Network = from } : null,
+            Options = cli.Map("--opt"),
+            Labels = cli.Map("--label"),
         };
-        var response = await run.Api.CreateNetworkAsync(request, ct);
+        var response = await cli.Api.CreateNetworkAsync(request, ct);
         if (response.Warning.Length > 0)
-            run.Error.WriteLine($"Warning: {response.Warning}");
-        run.Out.WriteLine(response.Id);
+            cli.Error.WriteLine($"Warning: {response.Warning}");
+        cli.Out.WriteLine(response.Id);
         return ExitCode.Ok;
     }
 
-    private static IReadOnlyList<IpamPoolDto> Pools(Invocation run)
+    private static IReadOnlyList<IpamPoolDto> Pools(Invocation cli)
     {
         try
         {
             return NetworkSyntax.ToPools(
-                run.List("--subnet"), run.List("--ip-range"), run.List("--gateway"), run.List("--aux-address"));
+                cli.List("--subnet"), cli.List("--ip-range"), cli.List("--gateway"), cli.List("--aux-address"));
         }
         catch (FormatException e)
         {

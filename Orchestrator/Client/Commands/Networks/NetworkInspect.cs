@@ -17,13 +17,13 @@ internal static class NetworkInspect
         ],
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var verbose = run.IsOn("--verbose") || run.IsOn("--pretty");
+        var verbose = cli.IsOn("--verbose") || cli.IsOn("--pretty");
         return InspectRun.ShowAsync(
-            run,
-            name => NameSearch.WithHintAsync(run, NetworkClient.Kind, name, (id, token) =>
-                run.Api.InspectNetworkAsync(id, verbose, token), ct),
-            network => PrettyNetwork.Write(run.Out, network, run.Now));
+            cli,
+            name => NameSearch.WithHintAsync(cli, NetworkClient.Kind, name, (id, token) =>
+                cli.Api.InspectNetworkAsync(id, verbose, token), ct),
+            network => PrettyNetwork.Write(cli.Out, network, cli.Now));
     }
 }

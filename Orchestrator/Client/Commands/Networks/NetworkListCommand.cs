@@ -19,13 +19,13 @@ internal static class NetworkListCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var inFull = run.IsOn("--no-trunc");
-        var networks = (await run.Api.ListNetworksAsync(FilterSyntax.ToJson(run.Filters()), ct))
+        var inFull = cli.IsOn("--no-trunc");
+        var networks = (await cli.Api.ListNetworksAsync(FilterSyntax.ToJson(cli.Filters()), ct))
             .OrderBy(network => network.Name, NaturalOrder.Instance).ToList();
         new ListView<NetworkDto>(Columns(inFull), DefaultColumns)
-            .Write(run, networks, network => TextFormat.Id(network.Id, inFull));
+            .Write(cli, networks, network => TextFormat.Id(network.Id, inFull));
         return ExitCode.Ok;
     }
 

@@ -15,20 +15,20 @@ internal static class NetworkPrune
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var filters = FilterSyntax.ToJson(run.Filters("label", "label!", "until"));
-        if (!run.IsOn("--force"))
+        var filters = FilterSyntax.ToJson(cli.Filters("label", "label!", "until"));
+        if (!cli.IsOn("--force"))
             await Confirmation.PromptAsync(
-                run, "This removes all networks that are not used by a service or container. Continue?", ct);
-        if ((await run.Api.PruneNetworksAsync(filters, ct)).NetworksDeleted is not { Count: > 0 } names)
+                cli, "This removes all networks that are not used by a service or container. Continue?", ct);
+        if ((await cli.Api.PruneNetworksAsync(filters, ct)).NetworksDeleted is not { Count: > 0 } names)
         {
-            run.Error.WriteLine("Every network is in use: nothing was removed.");
+            cli.Error.WriteLine("Every network is in use: nothing was removed.");
             return ExitCode.Ok;
         }
-        run.Out.WriteLine("Deleted Networks:");
+        cli.Out.WriteLine("Deleted Networks:");
         foreach (var name in names)
-            run.Out.WriteLine(name);
+            cli.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 }

@@ -14,20 +14,20 @@ internal static class NetworkRemove
         Flags = [Flag.Switch("--force", "Do not fail if the network does not exist", "-f")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
-        return await BatchRun.EachAsync(run, async name =>
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
+        return await BatchRun.EachAsync(cli, async name =>
         {
             try
             {
-                await NameSearch.WithHintAsync(run, NetworkClient.Kind, name, api.RemoveNetworkAsync, ct);
+                await NameSearch.WithHintAsync(cli, NetworkClient.Kind, name, api.RemoveNetworkAsync, ct);
             }
-            catch (CliException e) when (e.ExitCode == ExitCode.NotFound && run.IsOn("--force"))
+            catch (CliException e) when (e.ExitCode == ExitCode.NotFound && cli.IsOn("--force"))
             {
                 return;
             }
-            run.Out.WriteLine(name);
+            cli.Out.WriteLine(name);
         });
     }
 }

@@ -9,10 +9,10 @@ internal static class NetworkShare
         "unshare", "Stop sharing a network with other namespaces.", "swarmnet network unshare proxy red");
 
     private static CliCommand Command(string action, string summary, string example) =>
-        new($"network {action}", summary, async (run, ct) =>
+        new($"network {action}", summary, async (cli, ct) =>
         {
-            await run.Api.ChangeSharingAsync(run.Arguments[0], action, run.Arguments.Skip(1), ct);
-            run.Out.WriteLine(run.Arguments[0]);
+            await cli.Api.ChangeSharingAsync(cli.Arguments[0], action, cli.Arguments.Skip(1), ct);
+            cli.Out.WriteLine(cli.Arguments[0]);
             return ExitCode.Ok;
         })
         {

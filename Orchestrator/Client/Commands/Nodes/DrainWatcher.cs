@@ -18,47 +18,47 @@ internal static class DrainWatcher
     /// <remarks>Only tasks with both a volume and a disruption budget keep running after that deadline.</remarks>
     private static readonly TimeSpan BlockedTimeout = TimeSpan.FromSeconds(70);
 
-    public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
+    public static async Task<int> WaitAsync(Invocation cli, string node, CancellationToken ct)
     {
         var reported = "";
         IReadOnlyList<NamespaceView>? namespaces = null;
         var (previousCount, progressAt) = (int.MaxValue, TimeSpan.Zero);
-        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
+        var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
-            namespaces ??= await NamespaceView.AllAsync(run, ct);
-            var current = await RequireDrainingAsync(run, node, ct);
+            namespaces ??= await NamespaceView.AllAsync(cli, ct);
+            var current = await RequireDrainingAsync(cli, node, ct);
             var tasks = await RemainingAsync(namespaces, current, ct);
             namespaces = [.. tasks.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
             var progress = tasks.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(tasks, ct);
             if (progress != reported)
-                run.Error.WriteLine(reported = progress);
+                cli.Error.WriteLine(reported = progress);
             var blocked = BlockedReason(tasks);
             if (blocked is null || tasks.Count < previousCount)
                 progressAt = poller.ObservedTime;
             previousCount = tasks.Count;
             var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
             if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedTimeout)
-                throw BlockedError(run, blocked);
+                throw BlockedError(cli, blocked);
             return tasks.Count == 0;
         }, ct);
         return ExitCode.Ok;
     }
 
-    private static async Task<NodeDto> RequireDrainingAsync(Invocation run, string node, CancellationToken ct)
+    private static async Task<NodeDto> RequireDrainingAsync(Invocation cli, string node, CancellationToken ct)
     {
-        var current = await NameSearch.NodeAsync(run, node, ct);
+        var current = await NameSearch.NodeAsync(cli, node, ct);
         if (current.Spec.Availability != NodeDrain.Availability)
             throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
                 + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
         return current;
     }
 
-    private static CliException BlockedError(Invocation run, string? blocked) => new(
+    private static CliException BlockedError(Invocation cli, string? blocked) => new(
         ExitCode.Failed, $"the drain is not complete: {blocked}", null,
         "The drain continues when the budget allows it.\n"
-        + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
-        + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
+        + $"To stop the task anyway: swarmnet node drain --deadline 0s {cli.Arguments[0]}\n"
+        + $"To cancel: swarmnet node update --availability active {cli.Arguments[0]}");
 
     /// <summary>Fails if access to any namespace is denied, because tasks may remain there.</summary>
     public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
@@ -66,7 +66,7 @@ internal static class DrainWatcher
     {
         List<(NamespaceView, TaskRow)> tasks = [];
         foreach (var view in namespaces)
-            tasks.AddRange((await TaskListing.RowsAsync(view.Run, [new("node", node.Id)], named: true, ct))
+            tasks.AddRange((await TaskListing.RowsAsync(view.Cli, [new("node", node.Id)], named: true, ct))
                 .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
         return tasks;
     }
@@ -92,8 +92,8 @@ internal static class DrainWatcher
             // Skip the lookup for a stopping task: its service may have been removed, and the request would fail.
             var all = TerminalStates.Contains(row.Task.DesiredState ?? "")
                 ? []
-                : await TaskListing.RowsAsync(view.Run, [new("service", row.Task.ServiceId!)], named: true, ct);
-            lines.Add(view.Run.Hints.Apply($"  {view.Qualify(row.Name)} {WaitReason(row, all)}"));
+                : await TaskListing.RowsAsync(view.Cli, [new("service", row.Task.ServiceId!)], named: true, ct);
+            lines.Add(view.Cli.Hints.Apply($"  {view.Qualify(row.Name)} {WaitReason(row, all)}"));
         }
         return string.Join('\n', lines);
     }
@@ -108,9 +108,9 @@ internal static class DrainWatcher
             return "can run to completion until the deadline";
         if (task.Task.Slot is not > 0) // a task of a global service
             return "keeps running until the node's other tasks have stopped";
-        var successor = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
+        var replacement = ofService.FirstOrDefault(row => row.Name == task.Name && row.Task.Id != task.Task.Id
             && !TerminalStates.Contains(row.Task.DesiredState ?? ""));
-        return successor?.Task.Status switch
+        return replacement?.Task.Status switch
         {
             null => "is queued: the service's --update-parallelism and --max-unavailable limit how many tasks move "
                 + "at once",

@@ -12,16 +12,16 @@ internal static class NodeDrain
     public const string MoveVolumes = "--move-volumes";
 
     public static CliCommand Build() => new("node drain", "Move a node's tasks away, and wait until they have left.",
-        async (run, ct) =>
+        async (cli, ct) =>
         {
-            var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
-            var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
+            var deadline = cli.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+            var node = await NameSearch.NodeAsync(cli, cli.Arguments[0], ct);
             return await ApplyAsync(
-                run, node, node.Spec with { Availability = Availability }, deadline, !run.IsOn("--detach"), ct);
+                cli, node, node.Spec with { Availability = Availability }, deadline, !cli.IsOn("--detach"), ct);
         })
     {
         Examples = ["swarmnet node drain node2", "swarmnet node drain --move-volumes node2"],
-        OneName = NodeClient.Kind,
+        NameArgument = NodeClient.Kind,
         Flags =
         [
             Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
@@ -33,38 +33,38 @@ internal static class NodeDrain
 
     /// <param name="deadline">nanoseconds</param>
     public static async Task<int> ApplyAsync(
-        Invocation run, NodeDto node, NodeSpecDto spec, long? deadline, bool waits, CancellationToken ct)
+        Invocation cli, NodeDto node, NodeSpecDto spec, long? deadline, bool waits, CancellationToken ct)
     {
-        var movesVolumes = run.IsOn(MoveVolumes);
+        var movesVolumes = cli.IsOn(MoveVolumes);
         if (deadline is { } time)
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
         if (movesVolumes)
         {
             // Versions before 0.3 lack this route. They would accept the label, but stop the tasks.
-            await run.Api.GetNodeVolumeMovesAsync(node.Id, ct);
+            await cli.Api.GetNodeVolumeMovesAsync(node.Id, ct);
             // A new value makes the managers retry the volumes that an earlier drain could not move.
             spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.MoveVolumes}={run.Now.ToString("O", CultureInfo.InvariantCulture)}");
+                spec.Labels, $"{LabelNames.MoveVolumes}={cli.Now.ToString("O", CultureInfo.InvariantCulture)}");
         }
         else if (node.Spec.Labels?.ContainsKey(LabelNames.MoveVolumes) == true)
             spec.Labels = KeyValues.Without(spec.Labels, [LabelNames.MoveVolumes]);
         var warnings = movesVolumes
-            ? await NodeVolumes.MoveWarningsAsync(run, node.Id, ct)
-            : await NodeVolumes.DrainWarningsAsync(run, node.Id, ct);
-        var pathWarnings = await run.Api.PathWarningsAsync(node.Id, ct);
-        var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(run, node.Id, ct);
-        await run.Api.UpdateNodeAsync(node, spec, force: false, ct);
-        run.Error.Write(warnings);
+            ? await NodeVolumes.MoveWarningsAsync(cli, node.Id, ct)
+            : await NodeVolumes.DrainWarningsAsync(cli, node.Id, ct);
+        var pathWarnings = await cli.Api.PathWarningsAsync(node.Id, ct);
+        var deadlineWarnings = deadline is null ? "" : await NodeVolumes.DeadlineWarningsAsync(cli, node.Id, ct);
+        await cli.Api.UpdateNodeAsync(node, spec, force: false, ct);
+        cli.Error.Write(warnings);
         if (warnings.Length > 0 && !movesVolumes)
-            run.Error.WriteLine($"To take the volumes along, add {MoveVolumes}.");
-        run.Error.Write(pathWarnings + deadlineWarnings);
-        run.Out.WriteLine(run.Arguments[0]);
+            cli.Error.WriteLine($"To take the volumes along, add {MoveVolumes}.");
+        cli.Error.Write(pathWarnings + deadlineWarnings);
+        cli.Out.WriteLine(cli.Arguments[0]);
         if (!waits)
             return ExitCode.Ok;
-        if (movesVolumes && !await new MoveWatcher(run).FollowDrainAsync(node.Id, ct))
+        if (movesVolumes && !await new MoveWatcher(cli).FollowDrainAsync(node.Id, ct))
             throw new CliException(
                 ExitCode.Failed, "some volumes have not moved, and their tasks stay on the node", null,
                 $"Run the command again to retry, or without {MoveVolumes} to stop those tasks.");
-        return await DrainWatcher.WaitAsync(run, node.Id, ct);
+        return await DrainWatcher.WaitAsync(cli, node.Id, ct);
     }
 }

@@ -10,9 +10,9 @@ internal static class NodeInspect
         Flags = InspectRun.Flags("{{.Status.State}}"),
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => InspectRun.ShowAsync(
-        run,
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => InspectRun.ShowAsync(
+        cli,
         async name => await NameSearch.WithHintAsync(
-            run, NodeClient.Kind, await NameSearch.ResolveSelfAsync(run, name, ct), run.Api.InspectNodeAsync, ct),
-        node => PrettyNode.Write(run.Out, node, run.Now));
+            cli, NodeClient.Kind, await NameSearch.ResolveSelfAsync(cli, name, ct), cli.Api.InspectNodeAsync, ct),
+        node => PrettyNode.Write(cli.Out, node, cli.Now));
 }

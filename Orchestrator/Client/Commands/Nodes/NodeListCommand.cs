@@ -20,48 +20,48 @@ internal static class NodeListCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var quiet = run.IsOn("--quiet");
-        var found = NodesAsync(run, ct);
-        var swarm = quiet ? Task.FromResult(new SwarmInfoDto()) : NameSearch.SwarmInfoAsync(run, ct);
+        var quiet = cli.IsOn("--quiet");
+        var found = NodesAsync(cli, ct);
+        var swarm = quiet ? Task.FromResult(new SwarmInfoDto()) : NameSearch.SwarmInfoAsync(cli, ct);
         // If both requests fail, report the error of the node list, whichever fails first.
         await Task.WhenAll(found, swarm).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var nodes = (await found).OrderBy(node => node.Description.Hostname, NaturalOrder.Instance).ToList();
         if (quiet)
             foreach (var node in nodes)
-                run.Out.WriteLine(node.Id);
+                cli.Out.WriteLine(node.Id);
         else
-            Show(run, nodes, await swarm);
+            Show(cli, nodes, await swarm);
         return ExitCode.Ok;
     }
 
-    private static void Show(Invocation run, IReadOnlyList<NodeDto> nodes, SwarmInfoDto swarm)
+    private static void Show(Invocation cli, IReadOnlyList<NodeDto> nodes, SwarmInfoDto swarm)
     {
         var rows = nodes.Select(node => new Row(node, node.Id == swarm.NodeId)).ToList();
-        var format = run.Text("--format");
+        var format = cli.Text("--format");
         var isDefaultTable = format is null or "" or "table";
         var marked = isDefaultTable || format!.StartsWith("table ", StringComparison.Ordinal);
-        new ListView<Row>(Columns(marked), DefaultColumns).Write(run.Out, rows, format);
-        run.Out.Flush();
+        new ListView<Row>(Columns(marked), DefaultColumns).Write(cli.Out, rows, format);
+        cli.Out.Flush();
         if (isDefaultTable)
             foreach (var node in nodes.Where(node =>
                 node.Status is { State: "unknown" or "ready", Message.Length: > 0 }))
-                run.Error.WriteLine($"{node.Description.Hostname}: {node.Status.Message}");
+                cli.Error.WriteLine($"{node.Description.Hostname}: {node.Status.Message}");
         if (isDefaultTable && swarm.Quorum is { } quorum)
-            run.Error.WriteLine(QuorumLine.Of(quorum));
+            cli.Error.WriteLine(QuorumLine.Of(quorum));
     }
 
     /// <summary>Without a leader, the error includes the quorum status as the contacted manager sees it.</summary>
-    private static async Task<IReadOnlyList<NodeDto>> NodesAsync(Invocation run, CancellationToken ct)
+    private static async Task<IReadOnlyList<NodeDto>> NodesAsync(Invocation cli, CancellationToken ct)
     {
         try
         {
-            return await run.Api.ListNodesAsync(FilterSyntax.ToJson(run.Filters()), ct);
+            return await cli.Api.ListNodesAsync(FilterSyntax.ToJson(cli.Filters()), ct);
         }
         catch (CliException e) when (e.Code == ErrorCodes.NoLeader)
         {
-            var quorum = (await NameSearch.SwarmInfoAsync(run, ct)).Quorum;
+            var quorum = (await NameSearch.SwarmInfoAsync(cli, ct)).Quorum;
             var fix = quorum is null ? e.Fix : $"{QuorumLine.Of(quorum)}\n{e.Fix}";
             throw new CliException(e.ExitCode, e.Message, e.Where, fix);
         }

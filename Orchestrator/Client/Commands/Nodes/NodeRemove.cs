@@ -13,20 +13,20 @@ internal static class NodeRemove
         ],
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EchoEachAsync(run, async name =>
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => BatchRun.EchoEachAsync(cli, async name =>
     {
-        await WarnAsync(run, name, ct);
-        await NameSearch.WithHintAsync(run, NodeClient.Kind, name, (id, token) =>
-            run.Api.RemoveNodeAsync(id, run.IsOn("--force"), token), ct);
+        await WarnAsync(cli, name, ct);
+        await NameSearch.WithHintAsync(cli, NodeClient.Kind, name, (id, token) =>
+            cli.Api.RemoveNodeAsync(id, cli.IsOn("--force"), token), ct);
     });
 
-    private static async Task WarnAsync(Invocation run, string name, CancellationToken ct)
+    private static async Task WarnAsync(Invocation cli, string name, CancellationToken ct)
     {
         try
         {
-            var data = await NodeVolumes.CheckRemovalAsync(run, name, ct);
+            var data = await NodeVolumes.CheckRemovalAsync(cli, name, ct);
             foreach (var warning in data.VolumeWarnings.Concat(data.PathWarnings))
-                run.WarnOnce(warning);
+                cli.WarnOnce(warning);
         }
         catch (CliException)
         {

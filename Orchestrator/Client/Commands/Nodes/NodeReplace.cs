@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Nodes;
 
 /// <summary>Runs <c>node replace</c>. The node is removed before its volumes are restored. Otherwise it could
 /// reconnect and accept writes, which the restore would discard.</summary>
-internal sealed class NodeReplace(Invocation run)
+internal sealed class NodeReplace(Invocation cli)
 {
     /// <summary>Groups of volumes that share a task, per batch. A namespace allows 16 concurrent restores.</summary>
     private const int BatchSize = 4;
@@ -22,10 +22,10 @@ internal sealed class NodeReplace(Invocation run)
     public static CliCommand Build() => new(
         "node replace",
         "Remove a dead node, and restore its volumes from their backups on other nodes, in all namespaces.",
-        (run, ct) => new NodeReplace(run).RunAsync(ct))
+        (cli, ct) => new NodeReplace(cli).RunAsync(ct))
     {
         Examples = ["swarmnet node replace node2"],
-        OneName = NodeClient.Kind,
+        NameArgument = NodeClient.Kind,
         Flags = [Flag.Switch("--force", "Do not ask for confirmation", "-f")],
     };
 
@@ -33,14 +33,14 @@ internal sealed class NodeReplace(Invocation run)
     {
         var node = await PlanAsync(ct);
         ShowPlan();
-        run.Error.Write(await run.Api.PathWarningsAsync(node.NodeId, ct));
+        cli.Error.Write(await cli.Api.PathWarningsAsync(node.NodeId, ct));
         // Reason is set if a volume is skipped. Included is set if another volume's restore covers it.
         var restores = _volumes.FindAll(lost => lost.Volume is { Reason: null, Included: false });
-        if (!run.IsOn("--force") && (!node.Removed || restores.Count > 0))
-            await Confirmation.PromptAsync(run, QuestionFor(node, restores.Count > 0), ct);
+        if (!cli.IsOn("--force") && (!node.Removed || restores.Count > 0))
+            await Confirmation.PromptAsync(cli, QuestionFor(node, restores.Count > 0), ct);
         if (!node.Removed)
-            await run.Api.RemoveDeadNodeAsync(node.NodeId, ct);
-        run.Error.WriteLine($"Node {node.Hostname} is removed from the cluster."
+            await cli.Api.RemoveDeadNodeAsync(node.NodeId, ct);
+        cli.Error.WriteLine($"Node {node.Hostname} is removed from the cluster."
             + (node.Manager ? " It was a manager. To add another one: swarmnet node promote NODE" : ""));
         foreach (var batch in restores.GroupBy(lost => (lost.View.Name, lost.Volume.Group)).Chunk(BatchSize))
             await RestoreAsync(node, batch.SelectMany(group => group), ct);
@@ -60,10 +60,10 @@ internal sealed class NodeReplace(Invocation run)
     private async Task<NodeReplacementDto> PlanAsync(CancellationToken ct)
     {
         NodeReplacementDto? plan = null;
-        foreach (var view in await NamespaceView.AllAsync(run, ct))
+        foreach (var view in await NamespaceView.AllAsync(cli, ct))
         {
-            using var api = new ApiClient(view.Run.Address, run.Context.Clock) { Timeout = PlanTimeout };
-            var node = plan?.NodeId ?? run.Arguments[0];
+            using var api = new ApiClient(view.Cli.Address, cli.Context.Clock) { Timeout = PlanTimeout };
+            var node = plan?.NodeId ?? cli.Arguments[0];
             plan = await OptionalCall.TryAsync(() => api.PlanReplacementAsync(node, ct), LegacyErrors.IsUnknownRoute)
                 ?? throw new CliException(
                     ExitCode.Failed, "node replace requires version 0.4", null, "Upgrade the managers.");
@@ -83,16 +83,16 @@ internal sealed class NodeReplace(Invocation run)
             table.Add(
                 name,
                 volume.Snapshot is null ? "-" : BackupReport.ShortId(volume.Snapshot),
-                volume.SnapshotTime is { } time ? Ages.Ago(time, run.Now) : "-",
+                volume.SnapshotTime is { } time ? Ages.Ago(time, cli.Now) : "-",
                 volume.Reason is null ? $"restore on {volume.Target}" : "leave alone");
             if (volume.Reason is not null)
                 _warnings.Add((view, $"volume {name} is left alone: {volume.Reason}"));
         }
         if (_volumes.Count > 0)
-            table.WriteListTo(run.Out);
-        run.Out.Flush();
+            table.WriteListTo(cli.Out);
+        cli.Out.Flush();
         foreach (var (view, text) in _warnings)
-            (view.IsCurrent ? run : view.Run).Error.WriteLine($"Warning: {text}");
+            (view.IsCurrent ? cli : view.Cli).Error.WriteLine($"Warning: {text}");
     }
 
     private async Task RestoreAsync(NodeReplacementDto node, IEnumerable<LostVolume> batch, CancellationToken ct)
@@ -101,16 +101,16 @@ internal sealed class NodeReplace(Invocation run)
         foreach (var lost in batch)
             try
             {
-                started.Add((lost, await lost.View.Run.Api.RestoreLostVolumeAsync(node.NodeId, lost.Volume, ct)));
+                started.Add((lost, await lost.View.Cli.Api.RestoreLostVolumeAsync(node.NodeId, lost.Volume, ct)));
             }
             catch (CliException e)
             {
-                e.WriteTo(lost.View.Run.Error);
+                e.WriteTo(lost.View.Cli.Error);
                 _failed.Add(lost);
             }
         foreach (var (lost, response) in started)
         {
-            using var quiet = lost.View.Run.WritingTo(TextWriter.Null);
+            using var quiet = lost.View.Cli.WritingTo(TextWriter.Null);
             if (await BackupProgress.WaitAsync(quiet, lost.Volume.Name, response, ct) != ExitCode.Ok)
                 _failed.Add(lost);
         }

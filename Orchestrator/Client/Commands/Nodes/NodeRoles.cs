@@ -7,7 +7,7 @@ internal static class NodeRoles
     private const string Force = "--force";
 
     public static CliCommand BuildPromote() => new(
-        "node promote", "Promote nodes to managers.", (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
+        "node promote", "Promote nodes to managers.", (cli, ct) => EachAsync(cli, JoinTokenCommand.Manager, false, ct))
     {
         Examples = ["swarmnet node promote node2 node3"],
         Names = NodeClient.Kind,
@@ -15,24 +15,24 @@ internal static class NodeRoles
 
     public static CliCommand BuildDemote() => new(
         "node demote", "Demote managers to workers.",
-        (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
+        (cli, ct) => EachAsync(cli, JoinTokenCommand.Worker, cli.IsOn(Force), ct))
     {
         Examples = ["swarmnet node demote node3"],
         Names = NodeClient.Kind,
         Flags = [Flag.Switch(Force, "Demote even if the cluster loses quorum", "-f")],
     };
 
-    private static Task<int> EachAsync(Invocation run, string role, bool force, CancellationToken ct) =>
-        BatchRun.EachAsync(run, async name =>
+    private static Task<int> EachAsync(Invocation cli, string role, bool force, CancellationToken ct) =>
+        BatchRun.EachAsync(cli, async name =>
         {
-            var node = await NameSearch.NodeAsync(run, name, ct);
+            var node = await NameSearch.NodeAsync(cli, name, ct);
             if (node.Spec.Role == role)
             {
-                run.Out.WriteLine($"Node {node.Id} is already a {role}.");
+                cli.Out.WriteLine($"Node {node.Id} is already a {role}.");
                 return;
             }
-            await run.Api.UpdateNodeAsync(node, node.Spec with { Role = role }, force, ct);
-            run.Out.WriteLine(role == JoinTokenCommand.Manager
+            await cli.Api.UpdateNodeAsync(node, node.Spec with { Role = role }, force, ct);
+            cli.Out.WriteLine(role == JoinTokenCommand.Manager
                 ? $"Node {name} promoted to a manager in the swarm."
                 : $"Manager {name} demoted in the swarm.");
         });

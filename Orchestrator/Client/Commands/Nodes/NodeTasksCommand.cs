@@ -18,16 +18,16 @@ internal static class NodeTasksCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var filters = run.Filters("id", "name", "label", "desired-state").ToList();
-        foreach (var name in run.Arguments.Count == 0 ? [NameSearch.Self] : run.Arguments)
-            filters.Add(new("node", (await NameSearch.NodeAsync(run, name, ct)).Id));
-        var named = !run.IsOn("--no-resolve");
-        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>
-            (await TaskListing.RowsAsync(view.Run, filters, named, ct))
+        var filters = cli.Filters("id", "name", "label", "desired-state").ToList();
+        foreach (var name in cli.Arguments.Count == 0 ? [NameSearch.Self] : cli.Arguments)
+            filters.Add(new("node", (await NameSearch.NodeAsync(cli, name, ct)).Id));
+        var named = !cli.IsOn("--no-resolve");
+        var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(cli, ct), async view =>
+            (await TaskListing.RowsAsync(view.Cli, filters, named, ct))
                 .Select(row => named ? row with { Service = view.Qualify(row.Service) } : row), ct);
-        TaskRows.Write(run, [.. lists.SelectMany(rows => rows).OrderBy(row => row.Name, NaturalOrder.Instance)]);
+        TaskRows.Write(cli, [.. lists.SelectMany(rows => rows).OrderBy(row => row.Name, NaturalOrder.Instance)]);
         return ExitCode.Ok;
     }
 }

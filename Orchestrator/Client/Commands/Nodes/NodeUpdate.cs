@@ -13,7 +13,7 @@ internal static class NodeUpdate
             "swarmnet node update --availability drain --wait node2",
             "swarmnet node update --label-add disk=ssd node2",
         ],
-        OneName = NodeClient.Kind,
+        NameArgument = NodeClient.Kind,
         Flags =
         [
             Flag.Text("--availability", "active (accept tasks), pause (no new tasks) or drain (move tasks away)"),
@@ -27,25 +27,25 @@ internal static class NodeUpdate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var availability = run.Choice("--availability", "active", "pause", Drain);
-        var role = run.Choice("--role", "worker", "manager");
-        var deadline = run.Parse("--deadline", DurationSyntax.ParseNanoseconds);
-        if (availability != Drain && (deadline is not null || run.IsOn("--wait")))
+        var availability = cli.Choice("--availability", "active", "pause", Drain);
+        var role = cli.Choice("--role", "worker", "manager");
+        var deadline = cli.Parse("--deadline", DurationSyntax.ParseNanoseconds);
+        if (availability != Drain && (deadline is not null || cli.IsOn("--wait")))
             throw CliException.Usage("--wait and --deadline require --availability drain");
-        if (availability != Drain && run.IsOn(NodeDrain.MoveVolumes))
+        if (availability != Drain && cli.IsOn(NodeDrain.MoveVolumes))
             throw CliException.Usage($"{NodeDrain.MoveVolumes} requires --availability drain");
-        var node = await NameSearch.NodeAsync(run, run.Arguments[0], ct);
+        var node = await NameSearch.NodeAsync(cli, cli.Arguments[0], ct);
         var spec = node.Spec with
         {
             Availability = availability ?? node.Spec.Availability, Role = role ?? node.Spec.Role,
         };
-        spec.Labels = run.EditLabels(spec.Labels);
+        spec.Labels = cli.EditLabels(spec.Labels);
         if (availability == Drain)
-            return await NodeDrain.ApplyAsync(run, node, spec, deadline, run.IsOn("--wait"), ct);
-        ServiceUpdateCalls.Warn(run, await run.Api.UpdateNodeAsync(node, spec, force: false, ct));
-        run.Out.WriteLine(run.Arguments[0]);
+            return await NodeDrain.ApplyAsync(cli, node, spec, deadline, cli.IsOn("--wait"), ct);
+        ServiceUpdateCalls.Warn(cli, await cli.Api.UpdateNodeAsync(node, spec, force: false, ct));
+        cli.Out.WriteLine(cli.Arguments[0]);
         return ExitCode.Ok;
     }
 }

@@ -7,36 +7,36 @@ namespace Orchestrator.Client.Commands.Nodes;
 internal static class NodeVolumes
 {
     /// <summary>Requests the data, in all namespaces, that removing the node would leave on its host.</summary>
-    public static async Task<NodeRemovalDto> CheckRemovalAsync(Invocation run, string node, CancellationToken ct)
+    public static async Task<NodeRemovalDto> CheckRemovalAsync(Invocation cli, string node, CancellationToken ct)
     {
-        if (await run.Api.CheckNodeRemovalAsync(run.Address, node, ct) is { } data)
+        if (await cli.Api.CheckNodeRemovalAsync(cli.Address, node, ct) is { } data)
             return data;
         // Managers before version 0.5 lack that endpoint, so derive the result from the node's copies of volumes.
         List<string> volumes = [];
-        foreach (var view in await NamespaceView.AllAsync(run, ct))
+        foreach (var view in await NamespaceView.AllAsync(cli, ct))
             volumes.AddRange(
-                from volume in await view.Run.Api.ListVolumesAsync(node, ct)
+                from volume in await view.Cli.Api.ListVolumesAsync(node, ct)
                 where volume.Copies.Any(copy => copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused)
                 select view.Qualify(volume.Name));
         return new NodeRemovalDto
         {
             Volumes = volumes,
             VolumeWarnings = volumes.ConvertAll(name => $"volume {name} stays on node {node}."),
-            PathWarnings = await run.Api.ListPathWarningsAsync(node, ct),
+            PathWarnings = await cli.Api.ListPathWarningsAsync(node, ct),
         };
     }
 
-    public static Task<string> DrainWarningsAsync(Invocation run, string node, CancellationToken ct) =>
+    public static Task<string> DrainWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
         CollectWarningsAsync(
-            run, node, (view, name, copy) => copy.Slots.Count > 0 ? DrainWarning(view, name, copy) : "", ct);
+            cli, node, (view, name, copy) => copy.Slots.Count > 0 ? DrainWarning(view, name, copy) : "", ct);
 
     /// <summary>The warnings for a drain that also moves the volumes.</summary>
-    public static Task<string> MoveWarningsAsync(Invocation run, string node, CancellationToken ct) =>
-        CollectWarningsAsync(run, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
+    public static Task<string> MoveWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
+        CollectWarningsAsync(cli, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
 
     /// <summary>The warnings for a drain with an explicit deadline, at which every task is stopped.</summary>
-    public static Task<string> DeadlineWarningsAsync(Invocation run, string node, CancellationToken ct) =>
-        CollectWarningsAsync(run, node, DeadlineWarning, ct);
+    public static Task<string> DeadlineWarningsAsync(Invocation cli, string node, CancellationToken ct) =>
+        CollectWarningsAsync(cli, node, DeadlineWarning, ct);
 
     private static string DeadlineWarning(NamespaceView view, string name, VolumeCopyDto copy) =>
         copy is { Operation: VolumeCopyDto.Restoring, State: not (VolumeCopyDto.Stale or VolumeCopyDto.Incomplete) }
@@ -45,13 +45,13 @@ internal static class NodeVolumes
             : "";
 
     private static async Task<string> CollectWarningsAsync(
-        Invocation run, string node, Func<NamespaceView, string, VolumeCopyDto, string> describe, CancellationToken ct)
+        Invocation cli, string node, Func<NamespaceView, string, VolumeCopyDto, string> describe, CancellationToken ct)
     {
         try
         {
-            var views = await NamespaceView.AllAsync(run, ct);
+            var views = await NamespaceView.AllAsync(cli, ct);
             return string.Concat(await NamespaceView.ReadAsync(views, async view => string.Concat(
-                from volume in await view.Run.Api.ListVolumesAsync(node, ct)
+                from volume in await view.Cli.Api.ListVolumesAsync(node, ct)
                 from copy in volume.Copies
                 select describe(view, volume.Name, copy)), ct));
         }

@@ -54,7 +54,7 @@ internal static class IdentityProviderCommands
         "identity-provider update", "Update an identity provider. Issued tokens are affected at once.", UpdateAsync)
     {
         Examples = ["swarmnet identity-provider update sso --group-add ops=operator --group-rm interns"],
-        OneName = IdentityProviderClient.Kind,
+        NameArgument = IdentityProviderClient.Kind,
         Flags = [.. MappingChanges, .. Settings],
     };
 
@@ -71,8 +71,8 @@ internal static class IdentityProviderCommands
     };
 
     private static CliCommand BuildInspect() => new(
-        "identity-provider inspect", "Show the details of identity providers.", (run, ct) => InspectRun.ShowAsync(
-            run, name => run.Api.InspectIdentityProviderAsync(name, ct), provider => Write(run, provider)))
+        "identity-provider inspect", "Show the details of identity providers.", (cli, ct) => InspectRun.ShowAsync(
+            cli, name => cli.Api.InspectIdentityProviderAsync(name, ct), provider => Write(cli, provider)))
     {
         Examples = ["swarmnet identity-provider inspect --pretty sso"],
         Names = IdentityProviderClient.Kind, Flags = InspectRun.Flags("{{.Issuer}}"),
@@ -80,53 +80,53 @@ internal static class IdentityProviderCommands
 
     private static CliCommand BuildRemove() => new(
         "identity-provider rm", "Remove identity providers. Their tokens stop working at once.",
-        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveIdentityProviderAsync(name, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => cli.Api.RemoveIdentityProviderAsync(name, ct)))
     {
         Examples = ["swarmnet identity-provider rm sso"], Names = IdentityProviderClient.Kind,
     };
 
-    private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
     {
-        if (!run.Has("--issuer") || run.Has("--client-id") == run.Has("--audience"))
+        if (!cli.Has("--issuer") || cli.Has("--client-id") == cli.Has("--audience"))
             throw CliException.Usage(
                 "--issuer is required, with either --client-id (for logins) or --audience (for CI tokens)", null,
                 "See: swarmnet identity-provider create --help");
-        var provider = SettingsOf(run) with
+        var provider = SettingsOf(cli) with
         {
-            Issuer = run.Text("--issuer"), ClientId = run.Text("--client-id"), Audience = run.Text("--audience"),
-            Groups = run.ParseEach("--group", MappingSyntax.ParseGroup),
-            Rules = run.ParseEach("--rule", MappingSyntax.ParseRule),
+            Issuer = cli.Text("--issuer"), ClientId = cli.Text("--client-id"), Audience = cli.Text("--audience"),
+            Groups = cli.ParseEach("--group", MappingSyntax.ParseGroup),
+            Rules = cli.ParseEach("--rule", MappingSyntax.ParseRule),
         };
-        await run.Api.CreateIdentityProviderAsync(provider, ct);
-        run.Out.WriteLine(provider.Name);
+        await cli.Api.CreateIdentityProviderAsync(provider, ct);
+        cli.Out.WriteLine(provider.Name);
         if (provider is { Groups: [], Rules: [] })
-            run.Error.WriteLine("Warning: without a group or a rule, no token of this provider gets access.");
-        WarnOfMissingOfflineScope(run, provider);
+            cli.Error.WriteLine("Warning: without a group or a rule, no token of this provider gets access.");
+        WarnOfMissingOfflineScope(cli, provider);
         return ExitCode.Ok;
     }
 
-    private static async Task<int> UpdateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
     {
-        if (!MappingChanges.Concat(Settings).Any(flag => run.IsGiven(flag.Name)))
+        if (!MappingChanges.Concat(Settings).Any(flag => cli.IsGiven(flag.Name)))
             throw CliException.Usage("nothing to update", null, "See: swarmnet identity-provider update --help");
-        var (changes, addedGroups) = (SettingsOf(run), run.ParseEach("--group-add", MappingSyntax.ParseGroup));
-        var addedRules = run.ParseEach("--rule-add", MappingSyntax.ParseRule);
-        var old = (await run.Api.InspectIdentityProviderAsync(run.Arguments[0], ct)).Read();
+        var (changes, addedGroups) = (SettingsOf(cli), cli.ParseEach("--group-add", MappingSyntax.ParseGroup));
+        var addedRules = cli.ParseEach("--rule-add", MappingSyntax.ParseRule);
+        var old = (await cli.Api.InspectIdentityProviderAsync(cli.Arguments[0], ct)).Read();
         List<GroupMappingDto> groups = [.. old.Groups ?? []];
         List<ClaimRuleDto> rules = [.. old.Rules ?? []];
-        foreach (var group in run.List("--group-rm"))
+        foreach (var group in cli.List("--group-rm"))
             RequireRemoved(groups.RemoveAll(mapping => mapping.Group == group), $"group {group}");
-        foreach (var rule in run.ParseEach("--rule-rm", MappingSyntax.ParseRule))
+        foreach (var rule in cli.ParseEach("--rule-rm", MappingSyntax.ParseRule))
             RequireRemoved(
                 rules.RemoveAll(x => MappingSyntax.HaveSameClaims(x, rule)), $"rule {MappingSyntax.Format(rule)}");
-        await run.Api.UpdateIdentityProviderAsync(changes with
+        await cli.Api.UpdateIdentityProviderAsync(changes with
         {
             Version = old.Version,
             Groups = [.. groups.Concat(addedGroups).DistinctBy(MappingSyntax.Format)],
             Rules = [.. rules.Concat(addedRules).DistinctBy(MappingSyntax.Format)],
         }, ct);
-        run.Out.WriteLine(old.Name);
-        WarnOfMissingOfflineScope(run, changes);
+        cli.Out.WriteLine(old.Name);
+        WarnOfMissingOfflineScope(cli, changes);
         return ExitCode.Ok;
 
         void RequireRemoved(int count, string what)
@@ -138,23 +138,23 @@ internal static class IdentityProviderCommands
         }
     }
 
-    private static void WarnOfMissingOfflineScope(Invocation run, IdentityProviderDto provider)
+    private static void WarnOfMissingOfflineScope(Invocation cli, IdentityProviderDto provider)
     {
         if (provider.Scopes is { Count: > 0 } scopes && !scopes.Contains("offline_access"))
-            run.Error.WriteLine("Warning: without --scope offline_access, most providers issue no refresh token, so "
+            cli.Error.WriteLine("Warning: without --scope offline_access, most providers issue no refresh token, so "
                 + "a login ends when its first token expires.");
     }
 
-    private static IdentityProviderDto SettingsOf(Invocation run) => new()
+    private static IdentityProviderDto SettingsOf(Invocation cli) => new()
     {
-        Name = run.Arguments[0],
-        ClientSecret = CredentialFile.ReadFlag(run, "--client-secret-file"),
-        CaCertificate = CredentialFile.ReadFlag(run, "--ca-cert"),
-        Scopes = run.Has("--scope") ? [.. run.List("--scope").Where(scope => scope.Length > 0)] : null,
-        UserClaim = run.Text("--user-claim"), GroupsClaim = run.Text("--groups-claim"),
+        Name = cli.Arguments[0],
+        ClientSecret = CredentialFile.ReadFlag(cli, "--client-secret-file"),
+        CaCertificate = CredentialFile.ReadFlag(cli, "--ca-cert"),
+        Scopes = cli.Has("--scope") ? [.. cli.List("--scope").Where(scope => scope.Length > 0)] : null,
+        UserClaim = cli.Text("--user-claim"), GroupsClaim = cli.Text("--groups-claim"),
     };
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
         new ListView<IdentityProviderDto>(
             [
@@ -165,13 +165,13 @@ internal static class IdentityProviderCommands
                 new("Groups", "GROUPS", provider => Numbers.Text((ulong)(provider.Groups?.Count ?? 0))),
                 new("Rules", "RULES", provider => Numbers.Text((ulong)(provider.Rules?.Count ?? 0))),
             ], ["Name", "Issuer", "Audience", "Login", "Groups", "Rules"])
-            .Write(run, await run.Api.ListIdentityProvidersAsync(ct), provider => provider.Name);
+            .Write(cli, await cli.Api.ListIdentityProvidersAsync(ct), provider => provider.Name);
         return ExitCode.Ok;
     }
 
-    private static void Write(Invocation run, IdentityProviderDto provider)
+    private static void Write(Invocation cli, IdentityProviderDto provider)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("Name", provider.Name);
         text.Line("Issuer", provider.Issuer);
         text.Line("Client ID", provider.ClientId);

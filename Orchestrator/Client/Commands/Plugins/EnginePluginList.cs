@@ -14,22 +14,22 @@ internal static class EnginePluginList
     public static Option CreateFlag() =>
         Flag.Switch(FlagName, "List the volume and log drivers of each node's Docker engine instead");
 
-    public static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    public static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         Driver[] drivers =
         [
-            .. (await run.Api.ListNodesAsync(null, ct)).OrderBy(NameSearch.NameOf, NaturalOrder.Instance)
+            .. (await cli.Api.ListNodesAsync(null, ct)).OrderBy(NameSearch.NameOf, NaturalOrder.Instance)
                 .SelectMany(node => (node.Description.Engine.Plugins ?? [])
                     .Where(plugin => plugin.Type is "Volume" or "Log")
                     .Select(plugin => new Driver(NameSearch.NameOf(node), plugin.Type!, plugin.Name ?? ""))),
         ];
-        var isQuiet = run.IsOn("--quiet");
+        var isQuiet = cli.IsOn("--quiet");
         new ListView<Driver>(
                 [new("Node", "NODE", driver => driver.Node), new("Type", "TYPE", driver => driver.Type),
                     new("Name", "NAME", driver => driver.Name)],
                 DefaultColumns)
-            .Write(run.Out, isQuiet ? [.. drivers.DistinctBy(driver => driver.Name)] : drivers,
-                isQuiet ? "{{.Name}}" : run.Text("--format"));
+            .Write(cli.Out, isQuiet ? [.. drivers.DistinctBy(driver => driver.Name)] : drivers,
+                isQuiet ? "{{.Name}}" : cli.Text("--format"));
         return ExitCode.Ok;
     }
 

@@ -15,12 +15,12 @@ internal static class PluginCommands
     };
 
     public static CliCommand BuildInspect() => new(
-        "plugin inspect", "Show the settings of plugins and their state on each node.", async (run, ct) =>
+        "plugin inspect", "Show the settings of plugins and their state on each node.", async (cli, ct) =>
         {
-            await run.Api.RequirePluginsAsync(ct);
+            await cli.Api.RequirePluginsAsync(ct);
             return await InspectRun.ShowAsync(
-                run, name => NameSearch.WithHintAsync(run, PluginClient.Kind, name, run.Api.InspectPluginAsync, ct),
-                plugin => WritePretty(run, plugin));
+                cli, name => NameSearch.WithHintAsync(cli, PluginClient.Kind, name, cli.Api.InspectPluginAsync, ct),
+                plugin => WritePretty(cli, plugin));
         })
     {
         Examples = ["swarmnet plugin inspect --pretty policy"],
@@ -29,20 +29,20 @@ internal static class PluginCommands
     };
 
     public static CliCommand BuildDisable() => new(
-        "plugin disable", "Stop plugins on all nodes. Their settings are kept.", async (run, ct) =>
+        "plugin disable", "Stop plugins on all nodes. Their settings are kept.", async (cli, ct) =>
         {
-            await run.Api.RequirePluginsAsync(ct);
+            await cli.Api.RequirePluginsAsync(ct);
             return await BatchRun.EchoEachAsync(
-                run, name => NameSearch.WithHintAsync(run, PluginClient.Kind, name, run.Api.DisablePluginAsync, ct));
+                cli, name => NameSearch.WithHintAsync(cli, PluginClient.Kind, name, cli.Api.DisablePluginAsync, ct));
         })
     {
         Examples = ["swarmnet plugin disable policy"], Names = PluginClient.Kind,
     };
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.IsOn(EnginePluginList.FlagName))
-            return await EnginePluginList.RunAsync(run, ct);
+        if (cli.IsOn(EnginePluginList.FlagName))
+            return await EnginePluginList.RunAsync(cli, ct);
         var view = new ListView<ClusterPluginDto>(
             [
                 new("Name", "NAME", plugin => plugin.Name),
@@ -54,9 +54,9 @@ internal static class PluginCommands
                 new("Author", "AUTHOR", plugin => plugin.Author),
             ],
             Shown);
-        await run.Api.RequirePluginsAsync(ct);
-        var plugins = await run.Api.ListPluginsAsync(ct);
-        view.Write(run.Out, plugins, run.IsOn("--quiet") ? "{{.Name}}" : run.Text("--format"));
+        await cli.Api.RequirePluginsAsync(ct);
+        var plugins = await cli.Api.ListPluginsAsync(ct);
+        view.Write(cli.Out, plugins, cli.IsOn("--quiet") ? "{{.Name}}" : cli.Text("--format"));
         return ExitCode.Ok;
     }
 
@@ -65,9 +65,9 @@ internal static class PluginCommands
         .Where(node => node.Needed || !plugin.Enabled).CountBy(node => node.State)
         .Select(state => $"{state.Value} {state.Key}"));
 
-    private static void WritePretty(Invocation run, ClusterPluginDto plugin)
+    private static void WritePretty(Invocation cli, ClusterPluginDto plugin)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("Name", plugin.Name);
         text.Line("Version", plugin.Version);
         text.Line("Author", plugin.Author);
@@ -76,9 +76,9 @@ internal static class PluginCommands
         text.Line("Enabled", plugin.Enabled ? "yes" : "no");
         text.Line("Timeout", DurationSyntax.Format(plugin.Timeout));
         text.Line("On failure", plugin.ExtensionPoints.Contains("admission") ? plugin.OnFailure : null);
-        WriteTable(run, ["SETTING", "VALUE", "DESCRIPTION"],
+        WriteTable(cli, ["SETTING", "VALUE", "DESCRIPTION"],
             [.. plugin.Settings.Select(setting => new[] { setting.Name, ValueOf(setting), setting.Description })]);
-        WriteTable(run, ["NODE", "VERSION", "STATE", "RESTARTS", "ERROR"],
+        WriteTable(cli, ["NODE", "VERSION", "STATE", "RESTARTS", "ERROR"],
         [
             .. plugin.Nodes.Select(node => new[]
             {
@@ -88,15 +88,15 @@ internal static class PluginCommands
         ]);
     }
 
-    private static void WriteTable(Invocation run, ReadOnlySpan<string> header, string[][] rows)
+    private static void WriteTable(Invocation cli, ReadOnlySpan<string> header, string[][] rows)
     {
         if (rows.Length == 0)
             return;
         var table = new TextTable();
         foreach (var row in rows.Prepend(header.ToArray()))
             table.Add(row);
-        run.Out.WriteLine();
-        table.WriteTo(run.Out);
+        cli.Out.WriteLine();
+        table.WriteTo(cli.Out);
     }
 
     private static string ValueOf(PluginSettingDto setting) => setting switch

@@ -17,7 +17,7 @@ internal static class PluginUpdateCommands
 
     public static CliCommand BuildEnable() => new(
         "plugin enable", "Start a plugin on the nodes that need it. A plugin that is enabled already is restarted.",
-        (run, ct) => RunAsync(run, enables: true, ct))
+        (cli, ct) => RunAsync(cli, enables: true, ct))
     {
         Examples = ["swarmnet plugin enable policy", "swarmnet plugin enable store url=https://store.example.com"],
         Usage = Usage, MinArguments = 1, MaxArguments = CliCommand.Unlimited, Completes = PluginClient.Kind,
@@ -26,7 +26,7 @@ internal static class PluginUpdateCommands
 
     public static CliCommand BuildSet() => new(
         "plugin set", "Change the settings of a plugin. An enabled plugin is restarted.",
-        (run, ct) => RunAsync(run, enables: false, ct))
+        (cli, ct) => RunAsync(cli, enables: false, ct))
     {
         Examples = ["swarmnet plugin set policy label=team", "swarmnet plugin set store --from-file token=token.txt"],
         Usage = Usage, MinArguments = 1, MaxArguments = CliCommand.Unlimited, Completes = PluginClient.Kind,
@@ -43,39 +43,39 @@ internal static class PluginUpdateCommands
         Flag.Switch("--detach", "Exit without waiting for the plugin to run", "-d"),
     ];
 
-    private static async Task<int> RunAsync(Invocation run, bool enables, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, bool enables, CancellationToken ct)
     {
-        var name = run.Arguments[0];
+        var name = cli.Arguments[0];
         var update = new PluginUpdateDto
         {
-            Timeout = run.Parse("--call-timeout", DurationSyntax.ParseNanoseconds),
-            OnFailure = run.Choice("--on-failure", "refuse", "allow"),
-            Unset = run.List("--unset"),
-            Force = enables && run.IsOn("--force"),
-            Settings = await ReadSettingsAsync(run, ct),
+            Timeout = cli.Parse("--call-timeout", DurationSyntax.ParseNanoseconds),
+            OnFailure = cli.Choice("--on-failure", "refuse", "allow"),
+            Unset = cli.List("--unset"),
+            Force = enables && cli.IsOn("--force"),
+            Settings = await ReadSettingsAsync(cli, ct),
         };
         // Do not wait after a change of only the failure policy: it applies even while the plugin is not running.
         var waits = enables || update is not { Settings.Count: 0, Unset.Count: 0, Timeout: null };
         if (!waits && update.OnFailure is null)
             throw CliException.Usage("nothing to change", null, "Give KEY=VALUE or a flag: swarmnet plugin set --help");
-        await run.Api.RequirePluginsAsync(ct);
-        foreach (var warning in (await run.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
-            run.Error.WriteLine($"Warning: {warning}");
-        if (waits && !run.IsOn("--detach"))
-            await AwaitStartAsync(run, name, ct);
-        run.Out.WriteLine(name);
+        await cli.Api.RequirePluginsAsync(ct);
+        foreach (var warning in (await cli.Api.UpdatePluginAsync(name, update, enables, ct)).Warnings)
+            cli.Error.WriteLine($"Warning: {warning}");
+        if (waits && !cli.IsOn("--detach"))
+            await AwaitStartAsync(cli, name, ct);
+        cli.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 
-    private static async Task AwaitStartAsync(Invocation run, string name, CancellationToken ct)
+    private static async Task AwaitStartAsync(Invocation cli, string name, CancellationToken ct)
     {
-        var poller = new Poller(run.Context.Clock, FirstInterval, run.Error.WriteLine) { MaxInterval = MaxInterval };
-        await poller.UntilAsync(async () => await FindAsync(run, name, ct) is not { Enabled: true } plugin
-            || HasStarted(run, name, plugin, isOverdue: poller.ObservedTime > StartTimeout), ct);
+        var poller = new Poller(cli.Context.Clock, FirstInterval, cli.Error.WriteLine) { MaxInterval = MaxInterval };
+        await poller.UntilAsync(async () => await FindAsync(cli, name, ct) is not { Enabled: true } plugin
+            || HasStarted(cli, name, plugin, isOverdue: poller.ObservedTime > StartTimeout), ct);
     }
 
     /// <exception cref="CliException">the plugin has failed on a node that needs it, or starts too slowly</exception>
-    private static bool HasStarted(Invocation run, string name, ClusterPluginDto plugin, bool isOverdue)
+    private static bool HasStarted(Invocation cli, string name, ClusterPluginDto plugin, bool isOverdue)
     {
         var nodes = plugin.Nodes.Where(node => node.Needed).ToList();
         if (nodes.Find(node => node is { State: "failed" } or { State: "starting", Error.Length: > 0 }) is { } failed)
@@ -83,7 +83,7 @@ internal static class PluginUpdateCommands
         if (nodes.Find(node => node.State == "starting") is { } starting)
             return isOverdue ? throw NotRunning(starting, "it is still starting") : false;
         if (nodes.Exists(node => node.State != "running"))
-            run.Error.WriteLine($"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
+            cli.Error.WriteLine($"Warning: some nodes do not run the plugin: swarmnet plugin inspect --pretty {name}");
         return true;
 
         CliException NotRunning(PluginNodeDto host, string reason) => new(
@@ -92,22 +92,22 @@ internal static class PluginUpdateCommands
     }
 
     /// <returns>null if its last setting was removed, and no node has its files</returns>
-    private static async Task<ClusterPluginDto?> FindAsync(Invocation run, string name, CancellationToken ct) =>
-        (await OptionalCall.TryAsync(() => run.Api.InspectPluginAsync(name, ct), e => e.Status == 404))?.Read();
+    private static async Task<ClusterPluginDto?> FindAsync(Invocation cli, string name, CancellationToken ct) =>
+        (await OptionalCall.TryAsync(() => cli.Api.InspectPluginAsync(name, ct), e => e.Status == 404))?.Read();
 
-    private static async Task<Dictionary<string, string>> ReadSettingsAsync(Invocation run, CancellationToken ct)
+    private static async Task<Dictionary<string, string>> ReadSettingsAsync(Invocation cli, CancellationToken ct)
     {
         var settings = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var text in run.Arguments.Skip(1))
+        foreach (var text in cli.Arguments.Skip(1))
         {
             var (key, value) = Split(text, "each argument after the plugin must be KEY=VALUE");
             Add(key, value);
         }
-        var files = run.List("--from-file").Select(text => Split(text, "--from-file must be KEY=PATH")).ToArray();
+        var files = cli.List("--from-file").Select(text => Split(text, "--from-file must be KEY=PATH")).ToArray();
         if (files.Count(file => file.Value == "-") > 1)
             throw CliException.Usage("only one setting can be read from standard input");
         foreach (var (key, path) in files)
-            Add(key, await ReadFileAsync(run, key, path, ct));
+            Add(key, await ReadFileAsync(cli, key, path, ct));
         return settings;
 
         void Add(string key, string value)
@@ -121,11 +121,11 @@ internal static class PluginUpdateCommands
         text.Split('=', 2) is [{ Length: > 0 } key, var value] ? (key, value) : throw CliException.Usage(error);
 
     /// <summary>Without the line ending that editors and <c>echo</c> add.</summary>
-    private static async Task<string> ReadFileAsync(Invocation run, string key, string path, CancellationToken ct)
+    private static async Task<string> ReadFileAsync(Invocation cli, string key, string path, CancellationToken ct)
     {
         try
         {
-            await using var input = path == "-" ? run.Context.OpenInput() : run.Context.OpenFile(path);
+            await using var input = path == "-" ? cli.Context.OpenInput() : cli.Context.OpenFile(path);
             var bytes = new byte[MaxFileBytes + 1];
             var length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, ct);
             return length <= MaxFileBytes

@@ -9,9 +9,9 @@ internal static class QueueCommands
 {
     public static CliCommand BuildList() => new(
         "queue ls", "List the queues of your namespaces, with their shares and waiting tasks. Set guarantees and "
-        + "weights with \"swarmnet namespace update\".", async (run, ct) =>
+        + "weights with \"swarmnet namespace update\".", async (cli, ct) =>
         {
-            var queues = await run.Api.ListQueuesAsync(ct);
+            var queues = await cli.Api.ListQueuesAsync(ct);
             new ListView<QueueDto>(
                 [
                     new("Name", "NAME", queue => queue.Name),
@@ -23,12 +23,12 @@ internal static class QueueCommands
                     new("FairShare", "FAIR SHARE", queue => Percent(queue.FairShare)),
                     new("Reclaim", "RECLAIM", queue => queue.Settings.Reclaim ?? ""),
                     new("Waiting", "WAITING", queue => queue.WaitingTasks.ToString(CultureInfo.InvariantCulture)),
-                    new("OldestWait", "OLDEST WAIT", queue => OldestWait(run, queue)),
+                    new("OldestWait", "OLDEST WAIT", queue => OldestWait(cli, queue)),
                 ],
                 ["Name", "Weight", "Guarantee", "Allocated", "Borrowed", "Share", "FairShare", "Waiting", "OldestWait"])
-                .Write(run, queues, queue => queue.Name);
-            if (queues is [{ Enabled: false }, ..] && !run.Has("--format") && !run.IsOn("--quiet"))
-                run.Error.WriteLine("Fair sharing is off, because no namespace has queue settings. To "
+                .Write(cli, queues, queue => queue.Name);
+            if (queues is [{ Enabled: false }, ..] && !cli.Has("--format") && !cli.IsOn("--quiet"))
+                cli.Error.WriteLine("Fair sharing is off, because no namespace has queue settings. To "
                     + "enable it: swarmnet namespace update --weight 1 default");
             return ExitCode.Ok;
         })
@@ -37,17 +37,17 @@ internal static class QueueCommands
     };
 
     public static CliCommand BuildInspect() => new(
-        "queue inspect", "Show the settings and resources of queues.", (run, ct) => InspectRun.ShowAsync(
-            run, name => run.Api.InspectQueueAsync(name, ct), queue => WritePretty(run, queue)))
+        "queue inspect", "Show the settings and resources of queues.", (cli, ct) => InspectRun.ShowAsync(
+            cli, name => cli.Api.InspectQueueAsync(name, ct), queue => WritePretty(cli, queue)))
     {
         Examples = ["swarmnet queue inspect --pretty shop"],
         Names = AccessClient.NamespaceKind,
         Flags = InspectRun.Flags("{{.DominantShare}}"),
     };
 
-    private static void WritePretty(Invocation run, QueueDto queue)
+    private static void WritePretty(Invocation cli, QueueDto queue)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("Name", queue.Name);
         text.Line("Fair sharing", queue.Enabled ? "on" : "off");
         text.Line("Weight", Weight(queue));
@@ -56,7 +56,7 @@ internal static class QueueCommands
         text.Line("Dominant share", Percent(queue.DominantShare));
         text.Line("Fair share", Percent(queue.FairShare));
         text.Line("Waiting tasks", queue.WaitingTasks.ToString(CultureInfo.InvariantCulture));
-        text.Line("Oldest wait", OldestWait(run, queue));
+        text.Line("Oldest wait", OldestWait(cli, queue));
         var table = new TextTable();
         table.Add("RESOURCE", "SETTING", "GUARANTEED", "ALLOCATED", "BORROWED", "CLUSTER");
         foreach (var resource in queue.Resources)
@@ -70,13 +70,13 @@ internal static class QueueCommands
                 },
                 Amount(resource.Name, resource.Guaranteed), Amount(resource.Name, resource.Allocated),
                 Amount(resource.Name, resource.Borrowed), Amount(resource.Name, resource.Capacity));
-        table.WriteTo(run.Out);
+        table.WriteTo(cli.Out);
     }
 
     private static string Weight(QueueDto queue) => (queue.Settings.Weight ?? 1).ToString(CultureInfo.InvariantCulture);
 
-    private static string OldestWait(Invocation run, QueueDto queue) =>
-        queue.WaitingSince is { } since ? Ages.Describe(run.Now - since) : "";
+    private static string OldestWait(Invocation cli, QueueDto queue) =>
+        queue.WaitingSince is { } since ? Ages.Describe(cli.Now - since) : "";
 
     private static string Percent(double share) => string.Create(CultureInfo.InvariantCulture, $"{share * 100:0.#}%");
 

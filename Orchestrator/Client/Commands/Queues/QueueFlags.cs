@@ -25,26 +25,26 @@ internal static class QueueFlags
     ];
 
     /// <returns>null if no flag is given</returns>
-    public static QueueSettingsDto? Read(Invocation run)
+    public static QueueSettingsDto? Read(Invocation cli)
     {
         var guarantees = new Dictionary<string, GuaranteeDto>(StringComparer.Ordinal);
         Add("--guarantee-cpu", Cpu, SizeSyntax.ParseNanoCpus);
         Add("--guarantee-memory", Memory, ParseMemory);
-        foreach (var (kind, guarantee) in run.ParseEach("--guarantee-resource", ParseGeneric))
+        foreach (var (kind, guarantee) in cli.ParseEach("--guarantee-resource", ParseGeneric))
             guarantees[kind] = guarantee;
         var settings = new QueueSettingsDto
         {
-            Weight = run.Parse("--weight", ParseWeight),
+            Weight = cli.Parse("--weight", ParseWeight),
             Guarantees = guarantees.Count > 0 ? guarantees : null,
-            Reclaim = run.Choice("--reclaim", "never", "guarantee", "fair-share"),
-            Reclaimable = run.Choice("--reclaimable", "true", "false") is { } word ? word == "true" : null,
+            Reclaim = cli.Choice("--reclaim", "never", "guarantee", "fair-share"),
+            Reclaimable = cli.Choice("--reclaimable", "true", "false") is { } word ? word == "true" : null,
         };
         return settings == new QueueSettingsDto() ? null : settings;
 
         void Add(string flag, string resource, Func<string, long> parse)
         {
-            if (run.Text(flag) is { } given)
-                guarantees[resource] = run.Read(flag, given, text => ParseGuarantee(text, parse));
+            if (cli.Text(flag) is { } given)
+                guarantees[resource] = cli.Read(flag, given, text => ParseGuarantee(text, parse));
         }
     }
 

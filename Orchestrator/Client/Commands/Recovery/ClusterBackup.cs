@@ -19,38 +19,38 @@ internal static class ClusterBackup
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var path = run.Arguments[0];
+        var path = cli.Arguments[0];
         if (path != "-")
         {
-            using var file = run.Context.CreateFile(path, run.IsOn("--force"));
-            await WriteAsync(run, file.Stream, ct);
+            using var file = cli.Context.CreateFile(path, cli.IsOn("--force"));
+            await WriteAsync(cli, file.Stream, ct);
             file.Publish();
-            run.Error.WriteLine($"Backup written to {path}. Keep the passphrase: it is required to restore.");
-            WarnIfStale(run);
+            cli.Error.WriteLine($"Backup written to {path}. Keep the passphrase: it is required to restore.");
+            WarnIfStale(cli);
             return ExitCode.Ok;
         }
-        if (run.Context.OutIsTerminal)
+        if (cli.Context.OutIsTerminal)
             throw CliException.Usage(
                 "cannot write a backup to a terminal", null, "Specify a file, or pipe the output to a program.");
-        await using var output = run.Context.OpenOutput();
-        await WriteAsync(run, output, ct);
+        await using var output = cli.Context.OpenOutput();
+        await WriteAsync(cli, output, ct);
         await output.FlushAsync(ct);
-        WarnIfStale(run);
+        WarnIfStale(cli);
         return ExitCode.Ok;
     }
 
-    private static void WarnIfStale(Invocation run)
+    private static void WarnIfStale(Invocation cli)
     {
-        if (run.IsOn("--stale"))
-            run.Error.WriteLine("The backup holds this manager's local state; the latest changes may be missing.");
+        if (cli.IsOn("--stale"))
+            cli.Error.WriteLine("The backup holds this manager's local state; the latest changes may be missing.");
     }
 
-    private static async Task WriteAsync(Invocation run, Stream target, CancellationToken ct)
+    private static async Task WriteAsync(Invocation cli, Stream target, CancellationToken ct)
     {
-        var request = new BackupRequestDto { Passphrase = Passphrase.ForNew(run) };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = DownloadTimeout };
-        await api.DownloadBackupAsync(request, run.IsOn("--stale"), target, ct);
+        var request = new BackupRequestDto { Passphrase = Passphrase.ForNew(cli) };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = DownloadTimeout };
+        await api.DownloadBackupAsync(request, cli.IsOn("--stale"), target, ct);
     }
 }

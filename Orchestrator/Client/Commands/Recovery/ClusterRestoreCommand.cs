@@ -21,34 +21,34 @@ internal static class ClusterRestoreCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        await using var backup = Open(run);
+        await using var backup = Open(cli);
         var request = new RestoreRequestDto
         {
-            Passphrase = Passphrase.Existing(run),
-            ListenAddr = run.Text("--listen-addr"),
-            AdvertiseAddr = run.Text("--advertise-addr"),
+            Passphrase = Passphrase.Existing(cli),
+            ListenAddr = cli.Text("--listen-addr"),
+            AdvertiseAddr = cli.Text("--advertise-addr"),
         };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = UploadTimeout };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = UploadTimeout };
         var result = await api.RestoreBackupAsync(request, backup, ct);
-        Write(run.Error, result);
+        Write(cli.Error, result);
         if (result.AutoLock)
         {
-            run.Error.WriteLine("Autolock is on, with the key from the time of the backup (swarmnet unlock-key).");
-            await UnlockKeyCommand.PrintAsync(run, ct);
+            cli.Error.WriteLine("Autolock is on, with the key from the time of the backup (swarmnet unlock-key).");
+            await UnlockKeyCommand.PrintAsync(cli, ct);
         }
         return ExitCode.Ok;
     }
 
-    private static Stream Open(Invocation run)
+    private static Stream Open(Invocation cli)
     {
-        var path = run.Arguments[0];
+        var path = cli.Arguments[0];
         if (path == "-")
-            return run.Context.OpenInput();
+            return cli.Context.OpenInput();
         try
         {
-            return run.Context.OpenFile(path);
+            return cli.Context.OpenFile(path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -61,9 +61,9 @@ internal static class ClusterRestoreCommand
         error.WriteLine($"This host (node {result.NodeId}) is now the only manager. Restored the cluster state of "
             + $"{result.TakenAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)} UTC, with "
             + $"{result.Services} service{(result.Services == 1 ? "" : "s")}.");
-        if (result.ForkedAt is { } forkedAt)
+        if (result.ForkedAt is { } restoredAt)
             error.WriteLine(FormattableString.Invariant(
-                $"Warning: this backup is from a cluster that was itself restored at {forkedAt.UtcDateTime:u}. ")
+                $"Warning: this backup is from a cluster that was itself restored at {restoredAt.UtcDateTime:u}. ")
                 + "If that was a rehearsal, run swarmnet leave --force, and restore a backup of the original.");
         error.WriteLine("Workers that know this host's address reconnect; the others must leave and join again.");
         if (result.FormerManagers > 0)

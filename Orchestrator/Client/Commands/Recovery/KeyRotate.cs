@@ -13,11 +13,11 @@ internal static class KeyRotate
         Examples = ["swarmnet rotate-key"],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
+        using var api = new ApiClient(cli.Address, cli.Context.Clock) { Timeout = RequestTimeout };
         await api.RotateLogKeyAsync(ct);
-        run.Error.WriteLine("Rotated this manager's Raft log key. No data encrypted with the old key remains.");
+        cli.Error.WriteLine("Rotated this manager's Raft log key. No data encrypted with the old key remains.");
         return ExitCode.Ok;
     }
 }

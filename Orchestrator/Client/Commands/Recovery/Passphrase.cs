@@ -13,9 +13,9 @@ internal static class Passphrase
     public static Option<string> Flag { get; } = CommandLine.Flag.Text(
         FileFlag, $"Read the passphrase from this file (default: {Variable}, otherwise prompt)", "path");
 
-    public static string ForNew(Invocation run)
+    public static string ForNew(Invocation cli)
     {
-        var passphrase = FromFileOrVariable(run) ?? PromptTwice(run);
+        var passphrase = FromFileOrVariable(cli) ?? PromptTwice(cli);
         if (passphrase.Length < MinLength)
             throw CliException.Usage(
                 $"the passphrase is shorter than {MinLength} characters", null,
@@ -23,31 +23,31 @@ internal static class Passphrase
         return passphrase;
     }
 
-    public static string Existing(Invocation run) =>
-        FromFileOrVariable(run) ?? run.Context.ReadSecret("Passphrase of the backup: ") ?? throw MissingError();
+    public static string Existing(Invocation cli) =>
+        FromFileOrVariable(cli) ?? cli.Context.ReadSecret("Passphrase of the backup: ") ?? throw MissingError();
 
-    private static string PromptTwice(Invocation run)
+    private static string PromptTwice(Invocation cli)
     {
-        var first = run.Context.ReadSecret("Passphrase for the backup: ") ?? throw MissingError();
-        return run.Context.ReadSecret("Repeat the passphrase: ") == first
+        var first = cli.Context.ReadSecret("Passphrase for the backup: ") ?? throw MissingError();
+        return cli.Context.ReadSecret("Repeat the passphrase: ") == first
             ? first
             : throw CliException.Usage("the passphrases do not match", null, "Nothing was written: try again.");
     }
 
-    private static string? FromFileOrVariable(Invocation run)
+    private static string? FromFileOrVariable(Invocation cli)
     {
-        if (run.Text(FileFlag) is { } path)
-            return FromFile(run, path);
-        return run.Context.Variable(Variable) is { Length: > 0 } value ? value : null;
+        if (cli.Text(FileFlag) is { } path)
+            return FromFile(cli, path);
+        return cli.Context.Variable(Variable) is { Length: > 0 } value ? value : null;
     }
 
-    private static string FromFile(Invocation run, string path)
+    private static string FromFile(Invocation cli, string path)
     {
         string text;
         try
         {
             // Accept any encoding: stricter decoding could reject the passphrase of an existing backup.
-            using var reader = new StreamReader(new MemoryStream(run.Context.ReadFile(path)));
+            using var reader = new StreamReader(new MemoryStream(cli.Context.ReadFile(path)));
             text = reader.ReadToEnd();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

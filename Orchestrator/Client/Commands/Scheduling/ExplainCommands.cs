@@ -66,12 +66,12 @@ internal static class ExplainCommands
     private static async Task<NodeExplanationDto> ExplainNodeAsync(
         NamespaceView view, string name, CancellationToken ct)
     {
-        var node = await NameSearch.WithHintAsync(view.Run, NodeClient.Kind, name, view.Run.Api.ExplainNodeAsync, ct);
+        var node = await NameSearch.WithHintAsync(view.Cli, NodeClient.Kind, name, view.Cli.Api.ExplainNodeAsync, ct);
         foreach (var waiting in node.Waiting)
         {
             waiting.Name = view.Qualify(waiting.Name);
             if (waiting.Verdict.Remedy is { } remedy)
-                waiting.Verdict.Remedy = view.Run.Hints.Apply(remedy);
+                waiting.Verdict.Remedy = view.Cli.Hints.Apply(remedy);
         }
         return node;
     }

@@ -11,103 +11,103 @@ internal static class ExplanationText
     private const int MaxWaiting = 20;
     private const int MaxNodesWithClosedPorts = 5;
 
-    public static void Service(Invocation run, ServiceExplanationDto service, IReadOnlyList<FailureReport> causes)
+    public static void Service(Invocation cli, ServiceExplanationDto service, IReadOnlyList<FailureReport> causes)
     {
         var unprintedCauses = causes.ToDictionary(cause => cause.Failure.TaskId, StringComparer.Ordinal);
         foreach (var task in service.Failing ?? [])
-            WriteFailing(run, task, service.Name,
+            WriteFailing(cli, task, service.Name,
                 unprintedCauses.Remove(task.TaskId ?? "", out var found) ? found.Output : new());
         if (service.FailingTasks > service.Failing?.Count)
-            run.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
+            cli.Out.WriteLine($"and {service.FailingTasks - service.Failing.Count} more");
         foreach (var task in service.Unready ?? [])
-            run.Out.WriteLine($"{task.Name} gets no new connections: {SanitizedText.Of(task.Err)}");
+            cli.Out.WriteLine($"{task.Name} gets no new connections: {SanitizedText.Of(task.Err)}");
         if (service.UnreadyTasks > service.Unready?.Count)
-            run.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
+            cli.Out.WriteLine($"and {service.UnreadyTasks - service.Unready.Count} more");
         foreach (var cause in unprintedCauses.Values)
-            cause.WriteTo(run.Out);
+            cause.WriteTo(cli.Out);
         var waiting = service.Waiting == 0
             ? "no pending tasks; an additional task"
             : $"{DecisionText.Count(service.Waiting, "task")} pending "
-                + $"for {Age(run, service.WaitingSince)}; next task";
-        run.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Summary(service.Next)}");
+                + $"for {Age(cli, service.WaitingSince)}; next task";
+        cli.Out.WriteLine($"Service {service.Name}: {waiting}: {DecisionText.Summary(service.Next)}");
         if (service.Err is { } reason && reason != service.Next.Reason)
-            run.Out.WriteLine($"Last scheduling attempt: {reason}");
+            cli.Out.WriteLine($"Last scheduling attempt: {reason}");
         // The placement of an additional task would distract from the failure.
         if (service.Waiting > 0 || service.FailingTasks == 0)
-            DecisionText.Write(run.Out, service.Next);
+            DecisionText.Write(cli.Out, service.Next);
         if (service.Closed is { Count: > 0 } closed)
-            WriteClosedPorts(run.Out, closed);
+            WriteClosedPorts(cli.Out, closed);
         if (service.Domains is { } domains)
-            WriteDomains(run, domains);
+            WriteDomains(cli, domains);
         if (service.Autoscaling is { } scaling)
-            AutoscaledService.Explain(run, scaling);
-        WriteProblems(run, service.Problems);
+            AutoscaledService.Explain(cli, scaling);
+        WriteProblems(cli, service.Problems);
     }
 
-    public static void Task(Invocation run, TaskExplanationDto task, LastOutputDto output)
+    public static void Task(Invocation cli, TaskExplanationDto task, LastOutputDto output)
     {
-        var since = Ages.Ago(task.Since, run.Now);
+        var since = Ages.Ago(task.Since, cli.Now);
         var where = task.Node is { } node ? $" on {node.Name}" : "";
-        run.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; desired state: "
+        cli.Out.WriteLine($"Task {task.Name} ({task.TaskId}): {task.State}{where}, {since}; desired state: "
             + $"{task.DesiredState}");
         if (task.Err is { } error)
-            run.Out.WriteLine(SanitizedText.Of(error));
+            cli.Out.WriteLine(SanitizedText.Of(error));
         if (task.Failing is { } failing)
-            WriteFailing(run, failing, task.Name[..task.Name.LastIndexOf('.')], output);
+            WriteFailing(cli, failing, task.Name[..task.Name.LastIndexOf('.')], output);
         else
-            FailureReport.WriteOutput(run.Out, output);
+            FailureReport.WriteOutput(cli.Out, output);
         if (task.Node is { } found && task.Failing is not { Again: null }) // Again is null if no restart follows
-            run.Out.WriteLine(found.Fits
+            cli.Out.WriteLine(found.Fits
                 ? $"{found.Name} is still suitable for the task"
                 : $"{found.Name} is no longer suitable for the task: {found.Detail}; {found.Remedy}");
         if (task.Next is { } next)
         {
-            run.Out.WriteLine($"Now: {DecisionText.Summary(next)}");
-            DecisionText.Write(run.Out, next);
+            cli.Out.WriteLine($"Now: {DecisionText.Summary(next)}");
+            DecisionText.Write(cli.Out, next);
         }
     }
 
-    public static void Node(Invocation run, NodeExplanationDto node)
+    public static void Node(Invocation cli, NodeExplanationDto node)
     {
-        run.Out.WriteLine($"Node {node.Name} ({node.NodeId}): {node.State}, {node.Availability}");
-        run.Out.WriteLine($"Tasks: {node.Tasks}");
-        run.Out.WriteLine($"Reserved: {string.Join(", ", Reservations(node))}");
+        cli.Out.WriteLine($"Node {node.Name} ({node.NodeId}): {node.State}, {node.Availability}");
+        cli.Out.WriteLine($"Tasks: {node.Tasks}");
+        cli.Out.WriteLine($"Reserved: {string.Join(", ", Reservations(node))}");
         if (node.Networks is { } networks)
-            WriteNetworks(run.Out, networks);
-        WriteProblems(run, node.Problems);
+            WriteNetworks(cli.Out, networks);
+        WriteProblems(cli, node.Problems);
         if (node.Waiting.Count == 0)
         {
-            run.Out.WriteLine("No service has pending tasks");
+            cli.Out.WriteLine("No service has pending tasks");
             return;
         }
-        run.Out.WriteLine();
+        cli.Out.WriteLine();
         var table = new TextTable();
         table.Add("WAITING SERVICE", "TASKS", "FOR", "VERDICT", "WHAT WOULD HELP");
         foreach (var waiting in node.Waiting.Take(MaxWaiting))
             table.Add(
-                waiting.Name, waiting.Tasks.ToString(CultureInfo.InvariantCulture), Age(run, waiting.Since),
+                waiting.Name, waiting.Tasks.ToString(CultureInfo.InvariantCulture), Age(cli, waiting.Since),
                 waiting.Verdict.Fits ? "fits" : $"{waiting.Verdict.Filter}: {waiting.Verdict.Detail}",
                 waiting.Verdict.Remedy ?? "");
-        table.WriteTo(run.Out);
-        DecisionText.WriteMore(run.Out, node.Waiting.Count - MaxWaiting + node.LeftOut);
+        table.WriteTo(cli.Out);
+        DecisionText.WriteMore(cli.Out, node.Waiting.Count - MaxWaiting + node.LeftOut);
     }
 
-    private static void WriteFailing(Invocation run, FailingTaskDto task, string service, LastOutputDto output)
+    private static void WriteFailing(Invocation cli, FailingTaskDto task, string service, LastOutputDto output)
     {
         var times = task.Times == 1 ? "failed" : $"failed {task.Times} times in a row, last";
-        var last = task.Since is { } since ? $" {Ages.Ago(since, run.Now)} on {task.Node}: {task.Err}" : "";
-        run.Out.WriteLine($"{task.Name} {times}{SanitizedText.Of(last)}");
-        FailureReport.WriteOutput(run.Out, output);
-        run.Out.WriteLine(task.Again switch
+        var last = task.Since is { } since ? $" {Ages.Ago(since, cli.Now)} on {task.Node}: {task.Err}" : "";
+        cli.Out.WriteLine($"{task.Name} {times}{SanitizedText.Of(last)}");
+        FailureReport.WriteOutput(cli.Out, output);
+        cli.Out.WriteLine(task.Again switch
         {
             null => "  The restart policy allows no further restart. To start the task again: "
                 + $"swarmnet service update --force {service}",
-            { } retryAt when retryAt > run.Now =>
-                $"  Next attempt in {Ages.Describe(retryAt - run.Now).ToLowerInvariant()}",
+            { } retryAt when retryAt > cli.Now =>
+                $"  Next attempt in {Ages.Describe(retryAt - cli.Now).ToLowerInvariant()}",
             _ => $"  The replacement task is {task.State}",
         });
         if (task.TaskId is { } id)
-            run.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
+            cli.Out.WriteLine($"  See the logs: swarmnet service logs {id}");
     }
 
     private static void WriteClosedPorts(TextWriter output, IReadOnlyList<ClosedPortsDto> closed)
@@ -123,28 +123,28 @@ internal static class ExplanationText
             output.WriteLine("and others");
     }
 
-    private static void WriteProblems(Invocation run, IReadOnlyList<ProblemDto>? problems)
+    private static void WriteProblems(Invocation cli, IReadOnlyList<ProblemDto>? problems)
     {
         foreach (var problem in problems ?? [])
         {
-            run.Out.WriteLine($"Problem: {problem.Summary}");
-            run.Out.WriteLine($"  why: {problem.Cause}");
+            cli.Out.WriteLine($"Problem: {problem.Summary}");
+            cli.Out.WriteLine($"  why: {problem.Cause}");
             foreach (var line in problem.Fix.Split('\n'))
-                run.Out.WriteLine($"  fix: {run.Hints.Apply(line)}");
+                cli.Out.WriteLine($"  fix: {cli.Hints.Apply(line)}");
         }
     }
 
-    private static void WriteDomains(Invocation run, IReadOnlyList<FindingDto> findings)
+    private static void WriteDomains(Invocation cli, IReadOnlyList<FindingDto> findings)
     {
-        run.Out.WriteLine();
-        run.Out.WriteLine("Domains:");
+        cli.Out.WriteLine();
+        cli.Out.WriteLine("Domains:");
         foreach (var finding in findings)
         {
-            run.Out.WriteLine($"  {finding.Severity}: {finding.What}");
+            cli.Out.WriteLine($"  {finding.Severity}: {finding.What}");
             if (finding.Why is { } why)
-                run.Out.WriteLine($"    {why}");
+                cli.Out.WriteLine($"    {why}");
             if (finding.Fix is { } fix)
-                run.Out.WriteLine($"    Fix: {fix}");
+                cli.Out.WriteLine($"    Fix: {fix}");
         }
     }
 
@@ -169,6 +169,6 @@ internal static class ExplanationText
         .Where(resource => ResourceSyntax.KindOf(resource) == kind)
         .Sum(resource => resource.DiscreteResourceSpec?.Value ?? 1);
 
-    private static string Age(Invocation run, DateTimeOffset? since) =>
-        since is { } time ? Ages.Describe(run.Now - time).ToLowerInvariant() : "";
+    private static string Age(Invocation cli, DateTimeOffset? since) =>
+        since is { } time ? Ages.Describe(cli.Now - time).ToLowerInvariant() : "";
 }

@@ -23,42 +23,42 @@ internal static class RebalanceCommand
         ],
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        run, () => run.Api.RebalanceAsync(RequestOf(run), ct), PlacementClient.ToJson, Write);
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => cli.Api.RebalanceAsync(RequestOf(cli), ct), PlacementClient.ToJson, Write);
 
-    private static RebalanceRequestDto RequestOf(Invocation run) => new()
+    private static RebalanceRequestDto RequestOf(Invocation cli) => new()
     {
-        Services = run.Arguments.Count == 0 ? null : run.Arguments,
-        MaxMoves = run.Count("--max-moves") is { } max ? (int)Math.Min(max, int.MaxValue) : null,
-        DryRun = run.IsOn("--dry-run") ? true : null,
+        Services = cli.Arguments.Count == 0 ? null : cli.Arguments,
+        MaxMoves = cli.Count("--max-moves") is { } max ? (int)Math.Min(max, int.MaxValue) : null,
+        DryRun = cli.IsOn("--dry-run") ? true : null,
     };
 
-    private static void Write(Invocation run, RebalanceDto result)
+    private static void Write(Invocation cli, RebalanceDto result)
     {
         var table = new TextTable();
         table.Add("SERVICE", "TASK", "FROM", "TO", "WHY");
         foreach (var move in result.Moves)
             table.Add(move.Service, $"{move.Service}.{move.Slot}", move.From, move.To, move.Why);
         if (result.Moves.Count > 0)
-            table.WriteTo(run.Out);
+            table.WriteTo(cli.Out);
         foreach (var skipped in result.LeftAlone)
-            run.Error.WriteLine($"{skipped.Service} is skipped: {skipped.Why}");
+            cli.Error.WriteLine($"{skipped.Service} is skipped: {skipped.Why}");
         if (result.HotNodes is { Count: > 0 } hot)
-            run.Error.WriteLine("Still hot: "
+            cli.Error.WriteLine("Still hot: "
                 + string.Join(", ", hot.Select(node => $"{node.Name} ({DecisionText.Percent(node.LoadPercent)})")));
         if (result.UnderWay > 0)
-            run.Error.WriteLine($"Already moving: {Tasks(result.UnderWay)}, counted against --max-moves.");
-        run.Error.WriteLine(Summary(run, result.Moves));
+            cli.Error.WriteLine($"Already moving: {Tasks(result.UnderWay)}, counted against --max-moves.");
+        cli.Error.WriteLine(Summary(cli, result.Moves));
     }
 
-    private static string Summary(Invocation run, IReadOnlyList<MoveDto> moves)
+    private static string Summary(Invocation cli, IReadOnlyList<MoveDto> moves)
     {
         if (moves.Count == 0)
             return "No tasks to move.";
         var service = moves[0].Service.Split('/') is [var ns, var name]
             ? $"{name} --namespace {ns}"
-            : moves[0].Service + (run.Address.Namespace is null ? "" : " --namespace default");
-        return run.IsOn("--dry-run")
+            : moves[0].Service + (cli.Address.Namespace is null ? "" : " --namespace default");
+        return cli.IsOn("--dry-run")
             ? $"{Tasks(moves.Count)} would be moved. Nothing was changed."
             : $"{Tasks(moves.Count)} will be moved. Check progress: swarmnet service ps {service}";
     }

@@ -21,21 +21,21 @@ internal static class ServiceAccountCommands
 
     public static CliCommand BuildRemove() => new(
         "service-account rm", "Remove service accounts. Their tokens stop working at once.",
-        (run, ct) => BatchRun.EachAsync(run, name => run.Api.RemoveServiceAccountAsync(name, ct)))
+        (cli, ct) => BatchRun.EachAsync(cli, name => cli.Api.RemoveServiceAccountAsync(name, ct)))
     {
         Examples = ["swarmnet service-account rm monitor"], Names = ServiceAccountClient.Kind,
     };
 
-    private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.List("--role") is not { Count: > 0 } roles)
+        if (cli.List("--role") is not { Count: > 0 } roles)
             throw CliException.Usage("--role is required, such as --role viewer");
-        await run.Api.CreateServiceAccountAsync(new() { Name = run.Arguments[0], Roles = roles }, ct);
-        run.Out.WriteLine(run.Arguments[0]);
+        await cli.Api.CreateServiceAccountAsync(new() { Name = cli.Arguments[0], Roles = roles }, ct);
+        cli.Out.WriteLine(cli.Arguments[0]);
         return ExitCode.Ok;
     }
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
         var view = new ListView<ServiceAccountDto>(
             [
@@ -44,7 +44,7 @@ internal static class ServiceAccountCommands
                 new("Services", "SERVICES", account => string.Join(", ", account.Services)),
             ],
             ["Name", "Roles", "Services"]);
-        view.Write(run, await run.Api.ListServiceAccountsAsync(ct), account => account.Name);
+        view.Write(cli, await cli.Api.ListServiceAccountsAsync(ct), account => account.Name);
         return ExitCode.Ok;
     }
 }

@@ -17,10 +17,10 @@ internal static class ServiceNameCommands
 
     public static CliCommand BuildInspect() => new(
         "service-name inspect", "Show the details of service names.",
-        (run, ct) => InspectRun.ShowAsync(
-            run,
-            name => NameSearch.WithHintAsync(run, ServiceNameClient.Kind, name, run.Api.InspectServiceNameAsync, ct),
-            name => WritePretty(run, name)))
+        (cli, ct) => InspectRun.ShowAsync(
+            cli,
+            name => NameSearch.WithHintAsync(cli, ServiceNameClient.Kind, name, cli.Api.InspectServiceNameAsync, ct),
+            name => WritePretty(cli, name)))
     {
         Examples = ["swarmnet service-name inspect --pretty shop"],
         Names = ServiceNameClient.Kind,
@@ -29,8 +29,8 @@ internal static class ServiceNameCommands
 
     public static CliCommand BuildRemove() => new(
         "service-name rm", "Remove service names. Their services keep running.",
-        (run, ct) => BatchRun.EchoEachAsync(run, name =>
-            NameSearch.WithHintAsync(run, ServiceNameClient.Kind, name, run.Api.RemoveServiceNameAsync, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name =>
+            NameSearch.WithHintAsync(cli, ServiceNameClient.Kind, name, cli.Api.RemoveServiceNameAsync, ct)))
     {
         Examples = ["swarmnet service-name rm shop"], Names = ServiceNameClient.Kind,
     };
@@ -39,7 +39,7 @@ internal static class ServiceNameCommands
     public static string Summary(ServiceNameDto name) =>
         $"{name.Spec.DnsName} ({string.Join(", ", PortsOf(name).Prepend(AddressOf(name)))})";
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
         var view = new ListView<ServiceNameDto>(
             [
@@ -54,18 +54,18 @@ internal static class ServiceNameCommands
                 new("Labels", "LABELS", name => TextFormat.Labels(name.Spec.Labels)),
             ],
             Shown);
-        var names = await run.Api.ListServiceNamesAsync(FilterSyntax.ToJson(run.Filters()), ct);
-        view.Write(run, names, name => name.Spec.Name);
+        var names = await cli.Api.ListServiceNamesAsync(FilterSyntax.ToJson(cli.Filters()), ct);
+        view.Write(cli, names, name => name.Spec.Name);
         return ExitCode.Ok;
     }
 
-    private static void WritePretty(Invocation run, ServiceNameDto name)
+    private static void WritePretty(Invocation cli, ServiceNameDto name)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("ID", name.Id);
         text.Line("Name", name.Spec.Name);
         text.Map("Labels", name.Spec.Labels);
-        text.Line("Created", Ages.Ago(name.CreatedAt, run.Now));
+        text.Line("Created", Ages.Ago(name.CreatedAt, cli.Now));
         text.Line("DNS name", $"{name.Spec.DnsName}, {name.FullName}");
         text.Line("Network", name.Spec.Network);
         text.Line("Address", AddressOf(name));

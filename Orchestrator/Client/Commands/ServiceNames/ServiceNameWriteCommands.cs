@@ -54,74 +54,74 @@ internal static class ServiceNameWriteCommands
         Flag.Text("--balance", "roundrobin (default), or source to keep each client address on one task", "method"),
     ];
 
-    private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
     {
-        if (!run.Has("--network"))
+        if (!cli.Has("--network"))
             throw CliException.Usage("--network is required: a service name belongs to one overlay network");
-        var spec = WithCommonFlags(run, new ServiceNameSpecDto
+        var spec = WithCommonFlags(cli, new ServiceNameSpecDto
         {
-            Name = run.Arguments[0],
-            Labels = run.Map("--label"),
-            Services = run.List("--service"),
-            Ports = run.ParseEach("--port", ServiceNamePortSyntax.Parse),
+            Name = cli.Arguments[0],
+            Labels = cli.Map("--label"),
+            Services = cli.List("--service"),
+            Ports = cli.ParseEach("--port", ServiceNamePortSyntax.Parse),
         });
-        return Report(run, await run.Api.CreateServiceNameAsync(spec, ct));
+        return Report(cli, await cli.Api.CreateServiceNameAsync(spec, ct));
     }
 
-    private static async Task<int> UpdateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> UpdateAsync(Invocation cli, CancellationToken ct)
     {
         var stored = await NameSearch.WithHintAsync(
-            run, ServiceNameClient.Kind, run.Arguments[0], run.Api.GetServiceNameAsync, ct);
-        var spec = WithCommonFlags(run, stored.Spec) with
+            cli, ServiceNameClient.Kind, cli.Arguments[0], cli.Api.GetServiceNameAsync, ct);
+        var spec = WithCommonFlags(cli, stored.Spec) with
         {
-            Services = ServicesOf(run, stored.Spec.Services ?? []),
-            Ports = PortsOf(run, stored.Spec.Ports ?? []),
-            Labels = run.EditLabels(stored.Spec.Labels),
+            Services = ServicesOf(cli, stored.Spec.Services ?? []),
+            Ports = PortsOf(cli, stored.Spec.Ports ?? []),
+            Labels = cli.EditLabels(stored.Spec.Labels),
         };
         if (stored.Spec.Ports is [_, ..] && spec is { Ports: [], Headless: false, ExternalName: null or "" })
-            run.Error.WriteLine("Warning: without a port map, every port leads to the same port of the tasks");
-        return Report(run, await run.Api.UpdateServiceNameAsync(stored, spec, ct));
+            cli.Error.WriteLine("Warning: without a port map, every port leads to the same port of the tasks");
+        return Report(cli, await cli.Api.UpdateServiceNameAsync(stored, spec, ct));
     }
 
-    private static ServiceNameSpecDto WithCommonFlags(Invocation run, ServiceNameSpecDto spec)
+    private static ServiceNameSpecDto WithCommonFlags(Invocation cli, ServiceNameSpecDto spec)
     {
         return spec with
         {
-            Network = run.Text("--network") ?? spec.Network,
-            DnsName = run.Text("--dns-name") ?? spec.DnsName,
-            ExternalName = run.Text("--external-name") ?? spec.ExternalName,
+            Network = cli.Text("--network") ?? spec.Network,
+            DnsName = cli.Text("--dns-name") ?? spec.DnsName,
+            ExternalName = cli.Text("--external-name") ?? spec.ExternalName,
             Headless = Switch("--headless", spec.Headless),
             PublishNotReady = Switch("--publish-not-ready", spec.PublishNotReady),
-            BySource = run.Choice("--balance", "roundrobin", "source") is { } method
+            BySource = cli.Choice("--balance", "roundrobin", "source") is { } method
                 ? method == "source"
                 : spec.BySource,
         };
 
-        bool Switch(string flag, bool current) => run.IsGiven(flag) ? run.IsOn(flag) : current;
+        bool Switch(string flag, bool current) => cli.IsGiven(flag) ? cli.IsOn(flag) : current;
     }
 
-    private static string[] ServicesOf(Invocation run, IReadOnlyList<string> current)
+    private static string[] ServicesOf(Invocation cli, IReadOnlyList<string> current)
     {
-        var (removed, names) = (run.List("--service-rm"), StringComparer.OrdinalIgnoreCase);
-        ListFlag.WarnIfMissing(run, "--service-rm", removed.Except(current, names));
-        return [.. current.Except(removed, names).Union(run.List("--service-add"), names)];
+        var (removed, names) = (cli.List("--service-rm"), StringComparer.OrdinalIgnoreCase);
+        ListFlag.WarnIfMissing(cli, "--service-rm", removed.Except(current, names));
+        return [.. current.Except(removed, names).Union(cli.List("--service-add"), names)];
     }
 
-    private static ServiceNamePortDto[] PortsOf(Invocation run, IReadOnlyList<ServiceNamePortDto> current)
+    private static ServiceNamePortDto[] PortsOf(Invocation cli, IReadOnlyList<ServiceNamePortDto> current)
     {
-        var removed = run.ParseEach("--port-rm", ServiceNamePortSyntax.Parse).Select(KeyOf).ToArray();
-        var added = run.ParseEach("--port-add", ServiceNamePortSyntax.Parse);
-        ListFlag.WarnIfMissing(run, "--port-rm", removed.Except(current.Select(KeyOf)));
+        var removed = cli.ParseEach("--port-rm", ServiceNamePortSyntax.Parse).Select(KeyOf).ToArray();
+        var added = cli.ParseEach("--port-add", ServiceNamePortSyntax.Parse);
+        ListFlag.WarnIfMissing(cli, "--port-rm", removed.Except(current.Select(KeyOf)));
         return [.. current.ExceptBy(removed.Concat(added.Select(KeyOf)), KeyOf), .. added];
 
         static string KeyOf(ServiceNamePortDto port) => $"{port.Port}/{port.Protocol}";
     }
 
-    private static int Report(Invocation run, ServiceNameDto name)
+    private static int Report(Invocation cli, ServiceNameDto name)
     {
         foreach (var warning in name.Warnings)
-            run.Error.WriteLine($"Warning: {warning}");
-        run.Out.WriteLine(name.Spec.Name);
+            cli.Error.WriteLine($"Warning: {warning}");
+        cli.Out.WriteLine(name.Spec.Name);
         return ExitCode.Ok;
     }
 }

@@ -12,17 +12,17 @@ internal static class AutoscaledService
         ExitCode.Failed, $"service {name} is autoscaled, so its number of replicas cannot be set", null,
         $"Change min and max in --autoscale, or turn it off: swarmnet service update --autoscale off {name}");
 
-    public static void Explain(Invocation run, AutoscalingDto scaling)
+    public static void Explain(Invocation cli, AutoscalingDto scaling)
     {
-        run.Out.WriteLine();
-        run.Out.WriteLine($"Autoscaling from {scaling.Min} to {scaling.Max} replicas, now {scaling.Replicas}:");
+        cli.Out.WriteLine();
+        cli.Out.WriteLine($"Autoscaling from {scaling.Min} to {scaling.Max} replicas, now {scaling.Replicas}:");
         var lines = scaling.Metrics.Select(metric => metric.Message)
             .Concat(scaling.Prediction?.Forecasts.Select(forecast => forecast.Message) ?? []);
         foreach (var line in lines.Append(scaling.Note).OfType<string>())
-            run.Out.WriteLine($"  {line}");
+            cli.Out.WriteLine($"  {line}");
         if (scaling.Decisions.Count > 0)
-            run.Out.WriteLine("Decisions:");
+            cli.Out.WriteLine("Decisions:");
         foreach (var decision in scaling.Decisions)
-            run.Out.WriteLine($"  {Ages.Ago(decision.At, run.Now)}: {decision.Message}");
+            cli.Out.WriteLine($"  {Ages.Ago(decision.At, cli.Now)}: {decision.Message}");
     }
 }

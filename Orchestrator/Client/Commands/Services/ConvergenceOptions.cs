@@ -14,19 +14,19 @@ internal static class ConvergenceOptions
 
     /// <param name="service">id or name</param>
     public static async Task<int> WatchAsync(
-        Invocation run, string service, bool isRollback, CancellationToken ct, bool scales = false)
+        Invocation cli, string service, bool isRollback, CancellationToken ct, bool scales = false)
     {
-        if (run.IsOn("--detach"))
+        if (cli.IsOn("--detach"))
             return ExitCode.Ok;
-        await run.Out.FlushAsync(ct);
-        var printer = run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context);
-        return await new ConvergenceWatcher(run, printer) { AwaitsReplicas = scales }
-            .WatchAsync(service, isRollback, Timeout(run), ct);
+        await cli.Out.FlushAsync(ct);
+        var printer = cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context);
+        return await new ConvergenceWatcher(cli, printer) { AwaitsReplicas = scales }
+            .WatchAsync(service, isRollback, Timeout(cli), ct);
     }
 
     /// <summary>Commands call this before any request, so that an invalid value changes nothing.</summary>
-    public static TimeSpan? Timeout(Invocation run) =>
-        run.Parse("--timeout", DurationSyntax.ParseNanoseconds) is { } nanoseconds
+    public static TimeSpan? Timeout(Invocation cli) =>
+        cli.Parse("--timeout", DurationSyntax.ParseNanoseconds) is { } nanoseconds
             ? TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick)
             : null;
 }

@@ -9,14 +9,14 @@ internal static class DryRun
 {
     private const int MaxNodes = 20;
 
-    public static async Task<int> RunAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    public static async Task<int> RunAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var plan = await ServiceUpdateCalls.PlanAsync(run, spec, ct);
+        var isJson = cli.Choice("--format", "table", "json") == "json";
+        var plan = await ServiceUpdateCalls.PlanAsync(cli, spec, ct);
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(plan)));
+            cli.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(plan)));
         else
-            Write(run.Out, plan);
+            Write(cli.Out, plan);
         return plan.Placed == plan.Tasks ? ExitCode.Ok : ExitCode.Failed;
     }
 

@@ -11,35 +11,35 @@ internal static class ImagePinning
     /// <param name="before">the service's current image; null for a new service</param>
     /// <returns>the credentials to store with the service; null keeps the stored ones</returns>
     public static async Task<string?> ResolveAsync(
-        Invocation run, ServiceSpecDto spec, string? before, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, string? before, CancellationToken ct)
     {
         var container = spec.Container();
-        var when = ImageFlags.WhenToResolve(run);
-        var isExplicit = before is null || run.Has("--image");
+        var when = ImageFlags.WhenToResolve(cli);
+        var isExplicit = before is null || cli.Has("--image");
         var isNewTag = before is null || StripDigest(container.Image) != StripDigest(before);
         if (isNewTag && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // they belong to the previous image
         if (when == ImageFlags.Changed && !isNewTag)
             container.Image = before;
-        var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
-        if (await ShouldResolveAsync(run, spec, when, isExplicit, isNewTag, ct))
-            await PinAsync(run, spec, isExplicit, auth, isNewTag ? null : before, ct);
+        var auth = cli.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(cli, container.Image, ct) : null;
+        if (await ShouldResolveAsync(cli, spec, when, isExplicit, isNewTag, ct))
+            await PinAsync(cli, spec, isExplicit, auth, isNewTag ? null : before, ct);
         return auth;
     }
 
     /// <param name="when">the value of <see cref="ImageFlags.Resolve"/>; null for the default</param>
     internal static async Task<bool> ShouldResolveAsync(
-        Invocation run, ServiceSpecDto spec, string? when, bool isExplicit, bool isNewTag, CancellationToken ct) =>
+        Invocation cli, ServiceSpecDto spec, string? when, bool isExplicit, bool isNewTag, CancellationToken ct) =>
         when switch
         {
-            null => isExplicit && await CanResolveAsync(run, spec, ct),
+            null => isExplicit && await CanResolveAsync(cli, spec, ct),
             ImageFlags.Always => true,
             ImageFlags.Changed => isNewTag,
             _ => false,
         };
 
     /// <summary>If the pull policy avoids registries, only a tag from <c>image push</c> is resolved.</summary>
-    internal static async Task<bool> CanResolveAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    internal static async Task<bool> CanResolveAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
         if (!ImageFlags.MayBePreloaded(spec))
             return true;
@@ -47,14 +47,14 @@ internal static class ImagePinning
             return false;
         var tag = PushedReference.TagOf(name);
         // Versions before 0.3 have no pushed images.
-        var pushed = await OptionalCall.TryAsync(() => run.Api.ListPushedImagesAsync(ct), e => e.Status is 404 or 501);
+        var pushed = await OptionalCall.TryAsync(() => cli.Api.ListPushedImagesAsync(ct), e => e.Status is 404 or 501);
         return pushed is not null && pushed.Any(image => image.Name == tag && image.TaggedAt != null);
     }
 
     /// <param name="isExplicit">whether the user specified the image; false resolves the current tag again</param>
     /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
     internal static async Task PinAsync(
-        Invocation run, ServiceSpecDto spec, bool isExplicit, string? auth, string? before, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, bool isExplicit, string? auth, string? before, CancellationToken ct)
     {
         var container = spec.Container();
         var reference = isExplicit ? container.Image : StripDigest(container.Image);
@@ -62,7 +62,7 @@ internal static class ImagePinning
             return; // the path of a program that runs without a container, or already pinned by the user
         try
         {
-            var found = await run.Api.ResolveImageAsync(reference!, auth, ct);
+            var found = await cli.Api.ResolveImageAsync(reference!, auth, ct);
             container.Image = image.PinnedTo(found.Descriptor.Digest);
             if (found.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = [.. platforms.Select(PlatformOf).Distinct()];
@@ -74,12 +74,12 @@ internal static class ImagePinning
             if (mayKeepDigest && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
             {
                 container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
-                run.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
+                cli.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
             }
             else
-                LeaveUnpinned(run, spec, isExplicit, reference, e);
+                LeaveUnpinned(cli, spec, isExplicit, reference, e);
             if (isDenied && auth is null)
-                run.Error.WriteLine(
+                cli.Error.WriteLine(
                     $"  The registry may require credentials: run swarmnet login {image.Registry}, "
                     + $"then use {ImageFlags.WithAuth}");
         }
@@ -90,11 +90,11 @@ internal static class ImagePinning
     }
 
     private static void LeaveUnpinned(
-        Invocation run, ServiceSpecDto spec, bool isExplicit, string? reference, CliException e)
+        Invocation cli, ServiceSpecDto spec, bool isExplicit, string? reference, CliException e)
     {
         if (isExplicit && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // the tag's current image may support other platforms
-        run.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
+        cli.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
             + "Each node resolves the tag itself, so tasks may run different versions of the image.");
     }
 
@@ -108,12 +108,12 @@ internal static class ImagePinning
         Architecture = new ImagePlatform(platform.Architecture, platform.Os, platform.Variant ?? "").NodeArchitecture,
     };
 
-    internal static async Task<string> CredentialsAsync(Invocation run, string? image, CancellationToken ct)
+    internal static async Task<string> CredentialsAsync(Invocation cli, string? image, CancellationToken ct)
     {
         var registry = RegistryOf(image);
-        if (registry is not null && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
+        if (registry is not null && await new CredentialStore(cli.Context).FindAsync(registry, ct) is { } found)
             return found.ToHeader();
-        run.Error.WriteLine($"Warning: no credentials are stored for {registry ?? image}. Run swarmnet login.");
+        cli.Error.WriteLine($"Warning: no credentials are stored for {registry ?? image}. Run swarmnet login.");
         return RegistryCredentials.None;
     }
 }

@@ -14,12 +14,12 @@ internal static class PodImages
     /// <param name="auth">the service's registry credentials, which are sent only to their own registry</param>
     /// <returns>the credentials to store: auth, or if it holds none, the first login found for an image</returns>
     public static async Task<string?> PinAsync(
-        Invocation run, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
+        Invocation cli, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
         CancellationToken ct)
     {
         if (auth == RegistryCredentials.None)
-            auth = await FindCredentialsAsync(run, spec, ct) ?? auth;
-        var resolveMode = ImageFlags.WhenToResolve(run);
+            auth = await FindCredentialsAsync(cli, spec, ct) ?? auth;
+        var resolveMode = ImageFlags.WhenToResolve(cli);
         foreach (var podContainer in spec.PodContainers())
         {
             var wrapper = AsService(podContainer);
@@ -30,12 +30,12 @@ internal static class PodImages
             if (resolveMode == ImageFlags.Changed && !isNewTag)
                 container.Image = oldImage; // the same tag keeps its pinned digest
             var shouldPin =
-                await ImagePinning.ShouldResolveAsync(run, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
+                await ImagePinning.ShouldResolveAsync(cli, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
             var registryAuth =
                 RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
             if (shouldPin)
                 await ImagePinning.PinAsync(
-                    run, wrapper, hasImageChanged, registryAuth, isNewTag ? null : oldImage, ct);
+                    cli, wrapper, hasImageChanged, registryAuth, isNewTag ? null : oldImage, ct);
         }
         return auth;
     }
@@ -44,24 +44,24 @@ internal static class PodImages
     /// for only one registry, so those for the main image take precedence.</summary>
     /// <returns>null to keep the stored credentials</returns>
     public static async Task<string?> CredentialsAsync(
-        Invocation run, ServiceSpecDto spec, PodContainerDto podContainer, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, PodContainerDto podContainer, CancellationToken ct)
     {
         var image = podContainer.ContainerSpec?.Image;
         var (mainRegistry, registry) =
             (ImagePinning.RegistryOf(spec.Container().Image), ImagePinning.RegistryOf(image));
         if (registry != mainRegistry && mainRegistry is not null
-            && await new CredentialStore(run.Context).FindAsync(mainRegistry, ct) is { } found)
+            && await new CredentialStore(cli.Context).FindAsync(mainRegistry, ct) is { } found)
         {
-            run.Error.WriteLine(
+            cli.Error.WriteLine(
                 $"Warning: container {podContainer.Name} gets no credentials: a service stores those of one "
                 + $"registry, and the main image uses {mainRegistry}");
             return found.ToHeader();
         }
-        var auth = await ImagePinning.CredentialsAsync(run, image, ct);
+        var auth = await ImagePinning.CredentialsAsync(cli, image, ct);
         if (auth == RegistryCredentials.None)
             return null;
         if (registry != mainRegistry)
-            run.Error.WriteLine(
+            cli.Error.WriteLine(
                 $"Warning: the credentials of {registry} replace any that are stored for the main image");
         return auth;
     }
@@ -71,11 +71,11 @@ internal static class PodImages
     public static ServiceSpecDto AsService(PodContainerDto container) =>
         new() { Labels = container.Options, TaskTemplate = new() { ContainerSpec = container.ContainerSpec } };
 
-    private static async Task<string?> FindCredentialsAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    private static async Task<string?> FindCredentialsAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
         foreach (var podContainer in spec.PodContainers())
             if (ImageName.TryParse(podContainer.ContainerSpec?.Image, out var image)
-                && await new CredentialStore(run.Context).FindAsync(image.Registry, ct) is { } found)
+                && await new CredentialStore(cli.Context).FindAsync(image.Registry, ct) is { } found)
                 return found.ToHeader();
         return null;
     }

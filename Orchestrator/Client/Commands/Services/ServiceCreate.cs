@@ -27,21 +27,21 @@ internal static class ServiceCreate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        ConvergenceOptions.Timeout(run);
-        if (run.Has("--format") && !run.IsOn("--dry-run"))
+        ConvergenceOptions.Timeout(cli);
+        if (cli.Has("--format") && !cli.IsOn("--dry-run"))
             throw CliException.Usage("--format requires --dry-run");
-        var spec = await SpecBuilder.CreateAsync(run, ct);
-        var auth = await ImagePinning.ResolveAsync(run, spec, before: null, ct);
-        auth = await PodImages.PinAsync(run, spec, PodImages.Of(null), auth, ct);
-        if (run.IsOn("--dry-run"))
-            return await DryRun.RunAsync(run, spec, ct);
-        var id = await ServiceUpdateCalls.CreateAsync(run, spec, auth, ct);
-        run.Out.WriteLine(id);
-        var exitCode = await ConvergenceOptions.WatchAsync(run, id, isRollback: false, ct);
+        var spec = await SpecBuilder.CreateAsync(cli, ct);
+        var auth = await ImagePinning.ResolveAsync(cli, spec, before: null, ct);
+        auth = await PodImages.PinAsync(cli, spec, PodImages.Of(null), auth, ct);
+        if (cli.IsOn("--dry-run"))
+            return await DryRun.RunAsync(cli, spec, ct);
+        var id = await ServiceUpdateCalls.CreateAsync(cli, spec, auth, ct);
+        cli.Out.WriteLine(id);
+        var exitCode = await ConvergenceOptions.WatchAsync(cli, id, isRollback: false, ct);
         if (exitCode == ExitCode.Ok)
-            await ServiceUrls.ReportAsync(run, [spec], id, ct);
+            await ServiceUrls.ReportAsync(cli, [spec], id, ct);
         return exitCode;
     }
 }

@@ -8,17 +8,17 @@ internal static class ServiceHistory
         "service history", "List the stored revisions of a service and the changes in each.", RunAsync)
     {
         Examples = ["swarmnet service history web", "swarmnet service rollback --to 3 web"],
-        OneName = ServiceClient.Kind,
+        NameArgument = ServiceClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        run, () => ReadAsync(run, ct), ServiceClient.ToJson, Write);
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => ReadAsync(cli, ct), ServiceClient.ToJson, Write);
 
-    private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation run, CancellationToken ct) =>
-        await run.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id, ct);
+    private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation cli, CancellationToken ct) =>
+        await cli.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, ct);
 
-    private static void Write(Invocation run, IReadOnlyList<RevisionDto> revisions)
+    private static void Write(Invocation cli, IReadOnlyList<RevisionDto> revisions)
     {
         var table = new TextTable();
         table.Add("REVISION", "MADE", "RUNNING", "CHANGE");
@@ -28,13 +28,13 @@ internal static class ServiceHistory
                 : [revision.Changes is null ? $"image {TextFormat.Image(revision.Image, false)}" : "none"];
             table.Add(
                 Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
-                Ages.Ago(revision.CreatedAt, run.Now),
+                Ages.Ago(revision.CreatedAt, cli.Now),
                 Numbers.Text((ulong)revision.Running), changes[0]);
             foreach (var change in changes[1..])
                 table.Add("", "", "", change);
             if (revision.MadeBy is { } author)
                 table.Add("", "", "", $"by {author}");
         }
-        table.WriteTo(run.Out);
+        table.WriteTo(cli.Out);
     }
 }

@@ -17,30 +17,30 @@ internal static class ServiceInspect
         Flags = InspectRun.Flags("{{.Spec.Name}}"),
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         var networks = new Dictionary<string, string>(StringComparer.Ordinal);
         IReadOnlyList<ServiceNameDto> names = [];
         return InspectRun.ShowAsync(
-            run,
+            cli,
             async name =>
             {
                 var document = await NameSearch.WithHintAsync(
-                    run, ServiceClient.Kind, name, run.Api.InspectServiceAsync, ct);
+                    cli, ServiceClient.Kind, name, cli.Api.InspectServiceAsync, ct);
                 var hasNetworks = document.Json["Endpoint"]?["VirtualIPs"] is not null
                     || document.Json["Spec"]?["TaskTemplate"]?["Networks"] is not null;
-                if (run.IsOn("--pretty") && hasNetworks && networks.Count == 0)
+                if (cli.IsOn("--pretty") && hasNetworks && networks.Count == 0)
                 {
-                    foreach (var network in await run.Api.ListNetworksAsync(null, ct))
+                    foreach (var network in await cli.Api.ListNetworksAsync(null, ct))
                         networks[network.Id] = network.Name;
-                    names = await run.Api.ListVisibleServiceNamesAsync(null, ct);
+                    names = await cli.Api.ListVisibleServiceNamesAsync(null, ct);
                 }
                 return document;
             },
             service =>
             {
-                PrettyService.Write(run.Out, service, id => networks.GetValueOrDefault(id, id), run.Now);
-                new PrettyText(run.Out).List("Service Names", names
+                PrettyService.Write(cli.Out, service, id => networks.GetValueOrDefault(id, id), cli.Now);
+                new PrettyText(cli.Out).List("Service Names", names
                     .Where(name => name.Spec.Services!.Select(SlotTargets.ServiceOf)
                         .Contains(service.Spec.Name, StringComparer.OrdinalIgnoreCase))
                     .Select(ServiceNameCommands.Summary));

@@ -17,20 +17,20 @@ internal static class ServiceListCommand
         Flags = [Flag.Filter("id, label, mode, name"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc()],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var withStatus = !run.IsOn("--quiet");
-        Write(run, await run.Api.ListServicesAsync(FilterSyntax.ToJson(run.Filters()), withStatus, ct));
+        var withStatus = !cli.IsOn("--quiet");
+        Write(cli, await cli.Api.ListServicesAsync(FilterSyntax.ToJson(cli.Filters()), withStatus, ct));
         return ExitCode.Ok;
     }
 
-    public static void Write(Invocation run, IReadOnlyList<ServiceDto> found)
+    public static void Write(Invocation cli, IReadOnlyList<ServiceDto> found)
     {
-        var inFull = run.IsOn("--no-trunc");
+        var inFull = cli.IsOn("--no-trunc");
         var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
         var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
         new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. DefaultColumns, "URLs"] : DefaultColumns)
-            .Write(run, services, service => TextFormat.Id(service.Id, inFull));
+            .Write(cli, services, service => TextFormat.Id(service.Id, inFull));
     }
 
     private static Column<ServiceDto>[] Columns(bool inFull) =>

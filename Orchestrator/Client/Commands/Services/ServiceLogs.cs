@@ -22,34 +22,34 @@ internal static class ServiceLogs
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var lines = LogView.Selection(run) with { Task = run.Text("--task") };
-        var (target, service) = await FindAsync(run, run.Arguments[0], ct);
-        return await LogView.ShowAsync(run, target, lines, [service], ct);
+        var lines = LogView.Selection(cli) with { Task = cli.Text("--task") };
+        var (target, service) = await FindAsync(cli, cli.Arguments[0], ct);
+        return await LogView.ShowAsync(cli, target, lines, [service], ct);
     }
 
     private static async Task<(LogTarget Target, ServiceDto Service)> FindAsync(
-        Invocation run, string name, CancellationToken ct)
+        Invocation cli, string name, CancellationToken ct)
     {
         try
         {
-            var service = await NameSearch.ServiceAsync(run, name, ct);
+            var service = await NameSearch.ServiceAsync(cli, name, ct);
             return (new LogTarget(LogScope.Service, service.Id), service);
         }
         catch (CliException notFound) when (notFound.ExitCode == ExitCode.NotFound)
         {
-            return await FindTaskAsync(run, name, notFound, ct);
+            return await FindTaskAsync(cli, name, notFound, ct);
         }
     }
 
     private static async Task<(LogTarget Target, ServiceDto Service)> FindTaskAsync(
-        Invocation run, string name, CliException notFound, CancellationToken ct)
+        Invocation cli, string name, CliException notFound, CancellationToken ct)
     {
         try
         {
-            var task = await run.Api.GetTaskAsync(name, ct);
-            var service = await NameSearch.ServiceAsync(run, task.ServiceId ?? "", ct);
+            var task = await cli.Api.GetTaskAsync(name, ct);
+            var service = await NameSearch.ServiceAsync(cli, task.ServiceId ?? "", ct);
             return (new LogTarget(LogScope.Task, task.Id), service);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)

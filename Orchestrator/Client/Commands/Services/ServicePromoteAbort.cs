@@ -11,22 +11,22 @@ internal static class ServicePromoteAbort
         isAbort: true);
 
     private static CliCommand Build(string verb, string summary, bool isAbort) =>
-        new($"service {verb}", summary, (run, ct) => RunAsync(run, isAbort, ct))
+        new($"service {verb}", summary, (cli, ct) => RunAsync(cli, isAbort, ct))
     {
         Examples = [$"swarmnet service {verb} web"],
-        OneName = ServiceClient.Kind,
+        NameArgument = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 
-    private static async Task<int> RunAsync(Invocation run, bool isAbort, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, bool isAbort, CancellationToken ct)
     {
-        ConvergenceOptions.Timeout(run);
-        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        ConvergenceOptions.Timeout(cli);
+        var service = await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct);
         if (isAbort)
-            ServiceUpdateCalls.Warn(run, (await run.Api.AbortUpdateAsync(service, ct))?.Warnings);
+            ServiceUpdateCalls.Warn(cli, (await cli.Api.AbortUpdateAsync(service, ct))?.Warnings);
         else
-            await run.Api.PromoteUpdateAsync(service, ct);
-        run.Out.WriteLine(run.Arguments[0]);
-        return await ConvergenceOptions.WatchAsync(run, service.Id, isAbort, ct);
+            await cli.Api.PromoteUpdateAsync(service, ct);
+        cli.Out.WriteLine(cli.Arguments[0]);
+        return await ConvergenceOptions.WatchAsync(cli, service.Id, isAbort, ct);
     }
 }

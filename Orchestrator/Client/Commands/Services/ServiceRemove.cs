@@ -8,6 +8,6 @@ internal static class ServiceRemove
         Names = ServiceClient.Kind,
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EchoEachAsync(
-        run, name => NameSearch.WithHintAsync(run, ServiceClient.Kind, name, run.Api.RemoveSingleServiceAsync, ct));
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => BatchRun.EchoEachAsync(
+        cli, name => NameSearch.WithHintAsync(cli, ServiceClient.Kind, name, cli.Api.RemoveSingleServiceAsync, ct));
 }

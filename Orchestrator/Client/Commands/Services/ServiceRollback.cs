@@ -6,7 +6,7 @@ internal static class ServiceRollback
         new("service rollback", "Roll a service back to its previous revision or to an earlier one.", RunAsync)
     {
         Examples = ["swarmnet service rollback web", "swarmnet service rollback --to 3 web"],
-        OneName = ServiceClient.Kind,
+        NameArgument = ServiceClient.Kind,
         Flags =
         [
             .. ConvergenceOptions.Flags(),
@@ -14,16 +14,16 @@ internal static class ServiceRollback
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        ConvergenceOptions.Timeout(run);
-        var name = run.Arguments[0];
-        var service = await NameSearch.ServiceAsync(run, name, ct);
-        if (run.Count("--to") is { } revision)
-            ServiceUpdateCalls.Warn(run, (await run.Api.RollBackServiceAsync(service, revision, ct))?.Warnings);
+        ConvergenceOptions.Timeout(cli);
+        var name = cli.Arguments[0];
+        var service = await NameSearch.ServiceAsync(cli, name, ct);
+        if (cli.Count("--to") is { } revision)
+            ServiceUpdateCalls.Warn(cli, (await cli.Api.RollBackServiceAsync(service, revision, ct))?.Warnings);
         else
-            await ServiceUpdateCalls.UpdateAsync(run, service, rollback: true, auth: null, ct);
-        run.Out.WriteLine(name);
-        return await ConvergenceOptions.WatchAsync(run, service.Id, isRollback: true, ct);
+            await ServiceUpdateCalls.UpdateAsync(cli, service, rollback: true, auth: null, ct);
+        cli.Out.WriteLine(name);
+        return await ConvergenceOptions.WatchAsync(cli, service.Id, isRollback: true, ct);
     }
 }

@@ -17,23 +17,23 @@ internal static class ServiceScale
         Flags = ConvergenceOptions.Flags(),
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        ConvergenceOptions.Timeout(run);
-        var targets = run.Arguments.Select(Parse).ToList();
+        ConvergenceOptions.Timeout(cli);
+        var targets = cli.Arguments.Select(Parse).ToList();
         var ids = new List<string>();
         foreach (var target in targets)
         {
-            var service = await NameSearch.ServiceAsync(run, target.Service, ct);
+            var service = await NameSearch.ServiceAsync(cli, target.Service, ct);
             Apply(service, target);
-            await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, auth: null, ct);
-            run.Out.WriteLine(
+            await ServiceUpdateCalls.UpdateAsync(cli, service, rollback: false, auth: null, ct);
+            cli.Out.WriteLine(
                 string.Create(CultureInfo.InvariantCulture, $"{target.Service} scaled to {target.Replicas}"));
             ids.Add(service.Id);
         }
         foreach (var id in ids)
         {
-            var exitCode = await ConvergenceOptions.WatchAsync(run, id, isRollback: false, ct, scales: true);
+            var exitCode = await ConvergenceOptions.WatchAsync(cli, id, isRollback: false, ct, scales: true);
             if (exitCode != ExitCode.Ok)
                 return exitCode;
         }

@@ -17,16 +17,16 @@ internal static class ServiceTasks
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var filters = run.Filters("id", "name", "node", "desired-state", "label").ToList();
+        var filters = cli.Filters("id", "name", "node", "desired-state", "label").ToList();
         var services = new List<string>();
         var exitCode = await BatchRun.EachAsync(
-            run, async name => services.Add((await NameSearch.ServiceAsync(run, name, ct)).Id));
+            cli, async name => services.Add((await NameSearch.ServiceAsync(cli, name, ct)).Id));
         if (services.Count == 0)
             return exitCode;
         filters.AddRange(services.Select(id => new KeyValuePair<string, string>("service", id)));
-        TaskRows.Write(run, await TaskListing.RowsAsync(run, filters, !run.IsOn("--no-resolve"), ct));
+        TaskRows.Write(cli, await TaskListing.RowsAsync(cli, filters, !cli.IsOn("--no-resolve"), ct));
         return exitCode;
     }
 }

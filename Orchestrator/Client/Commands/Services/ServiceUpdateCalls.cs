@@ -6,46 +6,46 @@ internal static class ServiceUpdateCalls
 {
     /// <param name="auth">credentials for the image's registry; null keeps the stored ones</param>
     public static async Task UpdateAsync(
-        Invocation run, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
+        Invocation cli, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
     {
-        await run.Api.RequirePodsAsync(service.Spec, ct);
+        await cli.Api.RequirePodsAsync(service.Spec, ct);
         var response = await WithPublishHintAsync(
-            service.Spec, () => run.Api.UpdateServiceAsync(service, rollback, auth, ct));
-        Warn(run, response.Warnings);
+            service.Spec, () => cli.Api.UpdateServiceAsync(service, rollback, auth, ct));
+        Warn(cli, response.Warnings);
     }
 
     public static async Task<string> CreateAsync(
-        Invocation run, ServiceSpecDto spec, string? auth, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, string? auth, CancellationToken ct)
     {
-        await run.Api.RequirePodsAsync(spec, ct);
-        var response = await WithPublishHintAsync(spec, () => run.Api.CreateServiceAsync(spec, auth, ct));
-        Warn(run, response.Warnings);
+        await cli.Api.RequirePodsAsync(spec, ct);
+        var response = await WithPublishHintAsync(spec, () => cli.Api.CreateServiceAsync(spec, auth, ct));
+        Warn(cli, response.Warnings);
         return response.Id;
     }
 
-    public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation run, ServiceDto service, CancellationToken ct)
+    public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
-        await run.Api.RequirePodsAsync(service.Spec, ct);
+        await cli.Api.RequirePodsAsync(service.Spec, ct);
         var plan = await WithPublishHintAsync(
-            service.Spec, () => run.Api.CompareServiceAsync(service, skipsAdmission: false, ct));
-        Warn(run, plan.Warnings);
+            service.Spec, () => cli.Api.CompareServiceAsync(service, skipsAdmission: false, ct));
+        Warn(cli, plan.Warnings);
         return plan;
     }
 
     /// <summary>A dry run of the placement of a new service's tasks.</summary>
-    public static async Task<PlacementPlanDto> PlanAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
+    public static async Task<PlacementPlanDto> PlanAsync(Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
-        await run.Api.RequirePodsAsync(spec, ct);
-        var plan = await WithPublishHintAsync(spec, () => run.Api.PlanPlacementAsync(spec, ct));
-        Warn(run, plan.Warnings);
+        await cli.Api.RequirePodsAsync(spec, ct);
+        var plan = await WithPublishHintAsync(spec, () => cli.Api.PlanPlacementAsync(spec, ct));
+        Warn(cli, plan.Warnings);
         return plan;
     }
 
-    public static void Warn(Invocation run, IReadOnlyList<string>? warnings)
+    public static void Warn(Invocation cli, IReadOnlyList<string>? warnings)
     {
-        run.ShownWarnings.UnionWith(warnings ?? []);
+        cli.ShownWarnings.UnionWith(warnings ?? []);
         foreach (var warning in warnings ?? [])
-            run.Error.WriteLine($"Warning: {warning}");
+            cli.Error.WriteLine($"Warning: {warning}");
     }
 
     private static async Task<T> WithPublishHintAsync<T>(ServiceSpecDto spec, Func<Task<T>> send)

@@ -13,7 +13,7 @@ internal static class ServiceWait
         + "last failed task.", RunAsync)
     {
         Examples = ["swarmnet service wait migrate", "swarmnet service wait --exit-code --timeout 10m migrate"],
-        OneName = ServiceClient.Kind,
+        NameArgument = ServiceClient.Kind,
         Flags =
         [
             Flag.Switch("--exit-code", "Exit with the job's exit code (default: 0 on success, 1 on failure)"),
@@ -21,33 +21,33 @@ internal static class ServiceWait
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var timeout = ConvergenceOptions.Timeout(run);
-        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
+        var timeout = ConvergenceOptions.Timeout(cli);
+        var service = await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct);
         if (service.JobStatus is null)
             throw new CliException(ExitCode.Failed,
                 $"service {service.Spec.Name} is not a job: it runs until it is removed", null,
                 $"See whether all of its tasks run: swarmnet service ps {service.Spec.Name}");
         var code = 0;
-        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
+        var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine);
         var hasEnded = await poller.WithinAsync(timeout, async token =>
         {
             if (EndedRun(service) is null)
-                service = await NameSearch.ServiceAsync(run, service.Id, token);
+                service = await NameSearch.ServiceAsync(cli, service.Id, token);
             if (EndedRun(service) is { Outcome: not "complete" } failed)
-                code = await CodeAsync(run, service, failed.Number, token);
+                code = await CodeAsync(cli, service, failed.Number, token);
             return EndedRun(service) is not null;
         }, ct);
         if (!hasEnded)
             throw new CliException(ExitCode.NotConverged, $"job {service.Spec.Name} did not finish in time", null,
                 $"The job continues in the background. See: swarmnet service ps {service.Spec.Name}");
         var last = EndedRun(service)!;
-        run.Out.WriteLine(code.ToString(CultureInfo.InvariantCulture));
+        cli.Out.WriteLine(code.ToString(CultureInfo.InvariantCulture));
         if (last.Outcome == "complete")
             return ExitCode.Ok;
-        run.Error.WriteLine($"Run {last.Number} of {service.Spec.Name} {last.Outcome}: {last.Message}");
-        return run.IsOn("--exit-code") && code is > 0 and < 256 ? code : ExitCode.Failed;
+        cli.Error.WriteLine($"Run {last.Number} of {service.Spec.Name} {last.Outcome}: {last.Message}");
+        return cli.IsOn("--exit-code") && code is > 0 and < 256 ? code : ExitCode.Failed;
     }
 
     private static JobRunDto? EndedRun(ServiceDto service) =>
@@ -56,8 +56,8 @@ internal static class ServiceWait
             : null;
 
     /// <summary>The exit code of the run's last failed task; 1 if there is no positive exit code.</summary>
-    private static async Task<int> CodeAsync(Invocation run, ServiceDto service, ulong number, CancellationToken ct) =>
-        (await run.Api.ListTasksAsync([new("service", service.Id)], ct))
+    private static async Task<int> CodeAsync(Invocation cli, ServiceDto service, ulong number, CancellationToken ct) =>
+        (await cli.Api.ListTasksAsync([new("service", service.Id)], ct))
             .Where(task => task.JobIteration?.Index == number && task.Status.State is "failed" or "rejected")
             .MaxBy(task => task.UpdatedAt)?.Status.ContainerStatus?.ExitCode is > 0 and var code ? code : 1;
 }

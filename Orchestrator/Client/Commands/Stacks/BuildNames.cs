@@ -15,14 +15,14 @@ internal static class BuildNames
 {
     /// <returns>the private name of each such image, keyed by the image's name in the Compose file</returns>
     public static async Task<Dictionary<string, string>> ChooseAsync(
-        Invocation run, StackPlan plan, CancellationToken ct)
+        Invocation cli, StackPlan plan, CancellationToken ct)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         var builtNow = plan.Services.Select(service => service.Build?.Image).OfType<string>().ToHashSet();
-        var pushedTags = await PrivateTagsAsync(run, ct);
-        if ((builtNow.Count == 0 && pushedTags.Count == 0) || await IdentityAsync(run, ct) is not { } caller)
+        var pushedTags = await PrivateTagsAsync(cli, ct);
+        if ((builtNow.Count == 0 && pushedTags.Count == 0) || await IdentityAsync(cli, ct) is not { } caller)
             return names;
-        var stored = await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
+        var stored = await cli.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct);
         var deployedRepos = stored.SelectMany(service => ImagesOf(service.Spec)).Select(PrivateImages.RepositoryOf)
             .ToHashSet();
         var defaultNames = plan.Services.Select(service => $"{service.Spec.Name}:latest")
@@ -64,16 +64,16 @@ internal static class BuildNames
     private static IEnumerable<string> ImagesOf(ServiceSpecDto spec) =>
         spec.TaskTemplate.Containers().Select(container => container.Image).OfType<string>();
 
-    private static async Task<HashSet<string>> PrivateTagsAsync(Invocation run, CancellationToken ct)
+    private static async Task<HashSet<string>> PrivateTagsAsync(Invocation cli, CancellationToken ct)
     {
         // Versions before 0.3 have no pushed images.
         var images = await OptionalCall.TryAsync(
-            () => run.Api.ListPushedImagesAsync(ct), e => PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501);
+            () => cli.Api.ListPushedImagesAsync(ct), e => PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501);
         return (images ?? []).Where(image => image.TaggedAt is not null)
             .Select(image => image.Name).Where(name => PrivateImages.OwnerOf(name) is not null).ToHashSet();
     }
 
     /// <returns>null before version 0.3, which has no namespaces</returns>
-    private static Task<IdentityDto?> IdentityAsync(Invocation run, CancellationToken ct) =>
-        OptionalCall.TryAsync(() => run.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
+    private static Task<IdentityDto?> IdentityAsync(Invocation cli, CancellationToken ct) =>
+        OptionalCall.TryAsync(() => cli.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
 }

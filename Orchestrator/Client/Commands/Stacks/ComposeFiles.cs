@@ -24,39 +24,39 @@ internal static class ComposeFiles
     public static Option EnvironmentFlag => Flag.List(
         EnvironmentFiles, "File with the variables of the Compose files, instead of .env", "file");
 
-    public static InputFiles Of(Invocation run)
+    public static InputFiles Of(Invocation cli)
     {
-        var files = new InputFiles(run.Context, run.List(Files));
-        return run.List(EnvironmentFiles).Count > 0 && ManifestFiles.AreManifests(files)
+        var files = new InputFiles(cli.Context, cli.List(Files));
+        return cli.List(EnvironmentFiles).Count > 0 && ManifestFiles.AreManifests(files)
             ? throw CliException.Usage($"{EnvironmentFiles} applies only to Compose files, not to manifests")
             : files;
     }
 
     /// <summary>Prints the warnings, and throws all errors in one exception.</summary>
     public static async Task<StackPlan> PlanAsync(
-        Invocation run, InputFiles files, string stack, bool builds, CancellationToken ct)
+        Invocation cli, InputFiles files, string stack, bool builds, CancellationToken ct)
     {
-        var input = InputOf(run, files, stack) with { Profiles = [.. run.List(Profiles)], Builds = builds };
+        var input = InputOf(cli, files, stack) with { Profiles = [.. cli.List(Profiles)], Builds = builds };
         try
         {
-            var plan = await DeployedBuilds.PlanAsync(run, input, ct);
-            Warn(run, plan.Warnings);
+            var plan = await DeployedBuilds.PlanAsync(cli, input, ct);
+            Warn(cli, plan.Warnings);
             return plan;
         }
         catch (ComposeException e)
         {
-            throw Report(run, e, areManifests: false);
+            throw Report(cli, e, areManifests: false);
         }
     }
 
     /// <inheritdoc cref="StackPlanner.Merge"/>
-    public static string Merge(Invocation run, InputFiles files, bool keepsVariables) =>
-        Read(run, () => StackPlanner.Merge(InputOf(run, files, stack: ""), keepsVariables), areManifests: false);
+    public static string Merge(Invocation cli, InputFiles files, bool keepsVariables) =>
+        Read(cli, () => StackPlanner.Merge(InputOf(cli, files, stack: ""), keepsVariables), areManifests: false);
 
-    public static void Warn(Invocation run, IEnumerable<ComposeProblem> warnings)
+    public static void Warn(Invocation cli, IEnumerable<ComposeProblem> warnings)
     {
         foreach (var line in WarningReport.Lines(warnings))
-            run.Error.WriteLine(line);
+            cli.Error.WriteLine(line);
     }
 
     public static CliException ErrorOf(int exitCode, IReadOnlyCollection<ComposeProblem> errors, bool areManifests) =>
@@ -65,7 +65,7 @@ internal static class ComposeFiles
                 + "so nothing was sent",
             string.Join('\n', errors));
 
-    public static T Read<T>(Invocation run, Func<T> read, bool areManifests)
+    public static T Read<T>(Invocation cli, Func<T> read, bool areManifests)
     {
         try
         {
@@ -73,19 +73,19 @@ internal static class ComposeFiles
         }
         catch (ComposeException e)
         {
-            throw Report(run, e, areManifests);
+            throw Report(cli, e, areManifests);
         }
     }
 
-    private static CliException Report(Invocation run, ComposeException failure, bool areManifests)
+    private static CliException Report(Invocation cli, ComposeException failure, bool areManifests)
     {
-        Warn(run, failure.Problems.Where(problem => !problem.IsError));
+        Warn(cli, failure.Problems.Where(problem => !problem.IsError));
         return ErrorOf(ExitCode.Usage, [.. failure.Problems.Where(problem => problem.IsError)], areManifests);
     }
 
-    private static ComposeInput InputOf(Invocation run, InputFiles files, string stack)
+    private static ComposeInput InputOf(Invocation cli, InputFiles files, string stack)
     {
-        var input = files.ToInput(stack, files.Named) with { EnvironmentFiles = [.. run.List(EnvironmentFiles)] };
+        var input = files.ToInput(stack, files.Named) with { EnvironmentFiles = [.. cli.List(EnvironmentFiles)] };
         return input.Files.IsEmpty ? WithDefaultFiles(files, input) : input;
     }
 

@@ -8,16 +8,16 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// after the stack converges, because old tasks still call them during an update or after it fails.</summary>
 internal static partial class DeferredRemovals
 {
-    /// <param name="wanted">the specs that are being deployed</param>
+    /// <param name="desired">the specs that are being deployed</param>
     /// <returns>the names of the services whose removal is deferred</returns>
     public static HashSet<string> Choose(
-        IEnumerable<ServiceDto> removed, IEnumerable<ServiceDto> keptServices, IReadOnlyList<ServiceSpecDto> wanted)
+        IEnumerable<ServiceDto> removed, IEnumerable<ServiceDto> keptServices, IReadOnlyList<ServiceSpecDto> desired)
     {
         var deferred = new HashSet<string>(StringComparer.Ordinal);
-        var takenNames = wanted.SelectMany(NamesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var takenNames = desired.SelectMany(NamesOf).ToHashSet(StringComparer.OrdinalIgnoreCase);
         // A removal cannot be deferred if the new specs need the service's resources, data or DNS names.
         var deferrableByHostName = removed
-            .Where(service => !MayBlockNewTasks(service.Spec, wanted) && !takenNames.Overlaps(NamesOf(service.Spec)))
+            .Where(service => !MayBlockNewTasks(service.Spec, desired) && !takenNames.Overlaps(NamesOf(service.Spec)))
             .SelectMany(service => NamesOf(service.Spec), (service, name) => (Name: name, service.Spec))
             .ToLookup(pair => pair.Name, pair => pair.Spec, StringComparer.OrdinalIgnoreCase);
         var callers = new Queue<ServiceSpecDto>(keptServices.SelectMany(RunningSpecs));
@@ -28,10 +28,10 @@ internal static partial class DeferredRemovals
         return deferred;
     }
 
-    public static void Announce(Invocation run, IEnumerable<string> names)
+    public static void Announce(Invocation cli, IEnumerable<string> names)
     {
         foreach (var name in names)
-            run.Error.WriteLine($"Service {name} is removed only if this command sees the stack converge, because "
+            cli.Error.WriteLine($"Service {name} is removed only if this command sees the stack converge, because "
                 + "the running version uses it.");
     }
 
@@ -41,13 +41,13 @@ internal static partial class DeferredRemovals
             : [service.Spec];
 
     /// <summary>Whether the service holds reservations, host ports or data that a new task may need to start.</summary>
-    private static bool MayBlockNewTasks(ServiceSpecDto spec, IReadOnlyList<ServiceSpecDto> wanted) =>
+    private static bool MayBlockNewTasks(ServiceSpecDto spec, IReadOnlyList<ServiceSpecDto> desired) =>
         spec.TaskTemplate?.Resources?.Reservations
             is { NanoCpus: > 0 } or { MemoryBytes: > 0 } or { GenericResources.Count: > 0 }
         || (spec.EndpointSpec?.Ports ?? []).Any(port => port.PublishMode == "host")
         || (spec.TaskTemplate?.Networks ?? []).All(network => network.Aliases is null or []) // uses the host's network
         || WritableSourcesOf(spec).Any(
-            source => wanted.SelectMany(WritableSourcesOf).Any(other => PathNames.Overlap(source, other)));
+            source => desired.SelectMany(WritableSourcesOf).Any(other => PathNames.Overlap(source, other)));
 
     private static IEnumerable<string> WritableSourcesOf(ServiceSpecDto spec) => spec.Mounts()
         .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 }).Select(mount => mount.Source!.TrimEnd('/'));

@@ -8,33 +8,33 @@ internal static class DeletedMounts
 {
     private const string Suffix = "//deleted";
 
-    public static void Warn(Invocation run, StackSteps steps)
+    public static void Warn(Invocation cli, StackChanges changes)
     {
         var mounts = (
-            from step in steps.Services
-            where !step.IsChange
-            from mount in step.Wanted.Mounts()
-            where steps.ProjectPaths.ContainsKey(mount.Source ?? "")
-            select new { step.Name, Source = mount.Source!.TrimEnd('/'), Target = mount.Target?.TrimEnd('/') })
+            from change in changes.Services
+            where !change.IsChange
+            from mount in change.Desired.Mounts()
+            where changes.ProjectPaths.ContainsKey(mount.Source ?? "")
+            select new { change.Name, Source = mount.Source!.TrimEnd('/'), Target = mount.Target?.TrimEnd('/') })
             .ToList();
         if (mounts.Count == 0)
             return;
         // The fourth field is the source within its file system, and the fifth is the mount point.
-        var deleted = (run.Context.ListFolder("/proc") ?? []).Where(name => name.All(char.IsAsciiDigit))
-            .SelectMany(process => LinesOf(run, process)).Select(line => line.Split(' '))
+        var deleted = (cli.Context.ListFolder("/proc") ?? []).Where(name => name.All(char.IsAsciiDigit))
+            .SelectMany(process => LinesOf(cli, process)).Select(line => line.Split(' '))
             .Where(fields => fields.Length > 4 && fields[3].EndsWith(Suffix, StringComparison.Ordinal))
             .ToLookup(fields => Unescape(fields[4]), fields => Unescape(fields[3][..^Suffix.Length]));
         foreach (var mount in mounts)
             if (deleted[mount.Target ?? ""].Any(root => mount.Source.EndsWith(root, StringComparison.Ordinal)))
-                run.Error.WriteLine($"Warning: {mount.Source} was deleted or replaced, and a task on this host still "
+                cli.Error.WriteLine($"Warning: {mount.Source} was deleted or replaced, and a task on this host still "
                     + $"mounts the old one. To mount it again: swarmnet service update --force {mount.Name}");
     }
 
-    private static string[] LinesOf(Invocation run, string process)
+    private static string[] LinesOf(Invocation cli, string process)
     {
         try
         {
-            var table = Encoding.UTF8.GetString(run.Context.ReadFile($"/proc/{process}/mountinfo"));
+            var table = Encoding.UTF8.GetString(cli.Context.ReadFile($"/proc/{process}/mountinfo"));
             return table.Contains(Suffix, StringComparison.Ordinal) ? table.Split('\n') : [];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

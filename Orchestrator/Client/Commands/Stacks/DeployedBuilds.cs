@@ -15,15 +15,15 @@ internal static class DeployedBuilds
 {
     /// <summary>Contacts the cluster only if a service has <c>build</c>, so file errors are found offline.</summary>
     /// <exception cref="ComposeException">the files have errors</exception>
-    public static async Task<StackPlan> PlanAsync(Invocation run, ComposeInput input, CancellationToken ct)
+    public static async Task<StackPlan> PlanAsync(Invocation cli, ComposeInput input, CancellationToken ct)
     {
         var generatedNames = new HashSet<string>(StringComparer.Ordinal);
         var plan = TryPlanWithoutBuilds(input, generatedNames);
         if (plan is { BuildableImages.Count: 0 })
             return plan;
         // With --resolve-image always, an explicit "image" is resolved again: a registry or "image push" may supply it.
-        var resolvesAlways = run.IsGiven(ImageFlags.Resolve) && run.Text(ImageFlags.Resolve) == ImageFlags.Always;
-        var deployed = (await ListAsync(run, input.Name, isOptional: plan is null, ct))
+        var resolvesAlways = cli.IsGiven(ImageFlags.Resolve) && cli.Text(ImageFlags.Resolve) == ImageFlags.Always;
+        var deployed = (await ListAsync(cli, input.Name, isOptional: plan is null, ct))
             .Where(image => (image.Built && !resolvesAlways) || generatedNames.Contains(KeyOf(image.Name)))
             .ToLookup(image => KeyOf(image.Name));
         plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
@@ -32,7 +32,7 @@ internal static class DeployedBuilds
             foreach (var container in spec.TaskTemplate.Containers())
                 if (container.Image is { } name && plan.BuildableImages.Contains(name)
                     && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } deployedImage)
-                    UseDeployedImage(run, spec, container, deployedImage);
+                    UseDeployedImage(cli, spec, container, deployedImage);
         return plan;
     }
 
@@ -60,7 +60,7 @@ internal static class DeployedBuilds
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
     private static void UseDeployedImage(
-        Invocation run, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)
+        Invocation cli, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)
     {
         container.Image = deployedImage.Image;
         if (container != spec.TaskTemplate!.ContainerSpec)
@@ -71,31 +71,31 @@ internal static class DeployedBuilds
             return;
         var isOneShot = spec.Mode?.ReplicatedJob is not null
             || spec.TaskTemplate.RestartPolicy?.Condition is "none" or "on-failure";
-        run.Error.WriteLine($"Warning: service {spec.Name} returns to the image of revision {revision}, the last "
+        cli.Error.WriteLine($"Warning: service {spec.Name} returns to the image of revision {revision}, the last "
             + $"successful one{(isOneShot ? ", and runs on data that its newer version may have changed" : "")}. To "
             + $"deploy your present source, add {StackBuild.FlagName}");
     }
 
     /// <param name="isOptional">a failure only warns, because planning then reports a clearer error</param>
     private static async Task<IReadOnlyList<DeployedImageDto>> ListAsync(
-        Invocation run, string stack, bool isOptional, CancellationToken ct)
+        Invocation cli, string stack, bool isOptional, CancellationToken ct)
     {
         try
         {
             try
             {
-                return await run.Api.ListDeployedImagesAsync(stack, ct);
+                return await cli.Api.ListDeployedImagesAsync(stack, ct);
             }
             catch (CliException e) when (PathClient.IsUnsupported(e))
             {
                 // Before version 0.5, only the present images are known.
-                var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+                var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
                 return [.. services.Select(ImageOf)];
             }
         }
         catch (CliException e) when (isOptional)
         {
-            run.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
+            cli.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
             return [];
         }
     }

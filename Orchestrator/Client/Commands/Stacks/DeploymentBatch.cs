@@ -13,26 +13,26 @@ internal static class DeploymentBatch
     private static readonly TimeSpan TimeoutPerRequest = TimeSpan.FromSeconds(10);
 
     /// <summary>Sets each <see cref="StackRequest.Result"/>.</summary>
-    /// <param name="run">scoped to an existing namespace</param>
+    /// <param name="cli">scoped to an existing namespace</param>
     /// <param name="deployment">without its requests, which this method adds</param>
     /// <param name="source">for the error, such as "the manifests"</param>
     /// <returns>null if the manager cannot take the requests as a batch, so they must be sent one by one</returns>
     /// <exception cref="CliException">lists all refusals</exception>
     public static async Task<DeploymentPlanDto?> PostAsync(
-        Invocation run, IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source,
+        Invocation cli, IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source,
         bool isSubmission, CancellationToken ct)
     {
         if (requests.Count == 0)
             return new();
         deployment = deployment with { Requests = ToDtos(requests, isSubmission) };
-        if (await RequestAsync(run, deployment, isSubmission, ct) is not { } plan)
+        if (await RequestAsync(cli, deployment, isSubmission, ct) is not { } plan)
             return null;
         foreach (var (request, result) in requests.Zip(plan.Results))
             request.Result = result;
         var errors = new List<(StackRequest, CliException)>();
         foreach (var request in requests)
         {
-            if (ErrorOf(run, request) is { } error && request.Tolerates?.Invoke(error) != true)
+            if (ErrorOf(cli, request) is { } error && request.Tolerates?.Invoke(error) != true)
                 errors.Add((request, request.MapError(error)));
         }
         if (errors.Count > 0)
@@ -44,24 +44,24 @@ internal static class DeploymentBatch
 
     /// <exception cref="CliException">the request was refused</exception>
     public static DeploymentResultDto ResultOf(StackRequest request) =>
-        ErrorOf(request.Run, request) is { } error ? throw error : request.Result!;
+        ErrorOf(request.Cli, request) is { } error ? throw error : request.Result!;
 
     /// <summary>A client for requests that take longer with each write that they contain.</summary>
-    public static ApiClient ClientFor(Invocation run, int writes)
+    public static ApiClient ClientFor(Invocation cli, int writes)
     {
-        var timeout = run.Api.Timeout + (TimeoutPerRequest * writes);
-        return new(run.Address, run.Context.Clock) { Timeout = timeout < MaxTimeout ? timeout : MaxTimeout };
+        var timeout = cli.Api.Timeout + (TimeoutPerRequest * writes);
+        return new(cli.Address, cli.Context.Clock) { Timeout = timeout < MaxTimeout ? timeout : MaxTimeout };
     }
 
-    private static CliException? ErrorOf(Invocation run, StackRequest request) =>
+    private static CliException? ErrorOf(Invocation cli, StackRequest request) =>
         request.Result is { Status: { } status } result
-            ? ApiErrors.From((HttpStatusCode)status, result.Error, $"at {run.Address}", run.Address.Target)
+            ? ApiErrors.From((HttpStatusCode)status, result.Error, $"at {cli.Address}", cli.Address.Target)
             : null;
 
     private static CliException CombineErrors(List<(StackRequest Request, CliException Error)> errors, string source)
     {
         var lines = errors.Select(item => (item.Request.Location is { } location ? $"{location}: " : "")
-            + item.Request.Run.Hints.Apply($"{item.Request.Subject}: {item.Error.Message}"));
+            + item.Request.Cli.Hints.Apply($"{item.Request.Subject}: {item.Error.Message}"));
         var fixes = errors.Select(item => item.Error.Fix).OfType<string>().Distinct();
         var first = errors[0].Error;
         return new CliException(
@@ -73,26 +73,26 @@ internal static class DeploymentBatch
     }
 
     private static async Task<DeploymentPlanDto?> RequestAsync(
-        Invocation run, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
+        Invocation cli, DeploymentDto deployment, bool isSubmission, CancellationToken ct)
     {
-        using var api = ClientFor(run, deployment.Requests!.Count);
+        using var api = ClientFor(cli, deployment.Requests!.Count);
         try
         {
             var plan = await api.PostDeploymentAsync(deployment, isSubmission, ct);
             if (plan is null && !isSubmission)
-                run.Error.WriteLine($"Warning: the changes exceed {DeploymentDto.MaxBytes >> 20} MiB, so services are "
+                cli.Error.WriteLine($"Warning: the changes exceed {DeploymentDto.MaxBytes >> 20} MiB, so services are "
                     + "validated one by one, and a refusal may leave a partial deployment.");
             return plan;
         }
         // Versions before 0.4 lack the route. A role that only writes secrets or removes services needs no
         // permission to plan or update services.
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address) || e.Status == 403)
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, cli.Address) || e.Status == 403)
         {
             return null;
         }
         catch (CliException e) when (isSubmission && e.Code == ErrorCodes.TooLarge)
         {
-            StepwiseDeployment.WarnOfSize(run);
+            StepwiseDeployment.WarnOfSize(cli);
             return null;
         }
     }
@@ -105,7 +105,7 @@ internal static class DeploymentBatch
             .. requests.Select(request => new DeploymentRequestDto
             {
                 Action = request.Action,
-                Namespace = request.Run.Address.Namespace,
+                Namespace = request.Cli.Address.Namespace,
                 Name = request.Name,
                 Body = IsUnchanged(request) ? null : DeploymentClient.ToJson(request.Body),
                 Unchanged = IsUnchanged(request),

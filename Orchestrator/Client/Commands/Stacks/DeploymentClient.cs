@@ -16,7 +16,7 @@ internal static class DeploymentClient
 
     /// <summary>The Raft index for a deployment's conflict check. Call this before reading the stack.</summary>
     /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is older than version 0.5</returns>
-    public static async Task<ulong?> GetDeploymentBasisAsync(this ApiClient api, CancellationToken ct) =>
+    public static async Task<ulong?> GetDeploymentBaseIndexAsync(this ApiClient api, CancellationToken ct) =>
         await api.GetFeaturesAsync(ct) is { ClusterFormat: >= DeploymentFormat } features ? features.Index : null;
 
     /// <param name="isSubmission">true stores it for the leader to execute; false only validates it</param>

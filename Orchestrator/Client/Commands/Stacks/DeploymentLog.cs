@@ -2,12 +2,12 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Prints the requests of a deployment, under the names of their namespaces if it has several.</summary>
 internal sealed class DeploymentLog(
-    TextWriter output, IReadOnlyDictionary<StackRequest, NamespaceStep> namespaces, bool hasHeadings)
+    TextWriter output, IReadOnlyDictionary<StackRequest, NamespaceDeploy> namespaces, bool hasHeadings)
 {
-    private NamespaceStep? _current;
+    private NamespaceDeploy? _current;
 
     /// <returns>null for a request that belongs to no namespace's steps</returns>
-    public NamespaceStep? NamespaceOf(StackRequest request) => namespaces.GetValueOrDefault(request);
+    public NamespaceDeploy? NamespaceOf(StackRequest request) => namespaces.GetValueOrDefault(request);
 
     public void Write(StackRequest request)
     {

@@ -4,9 +4,9 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class FileIds
 {
     /// <summary>The IDs of the existing secrets or configs, by name.</summary>
-    public static IReadOnlyDictionary<string, string> Existing(ImmutableArray<FileStep> steps) =>
-        steps.Where(step => step.Before is not null)
-            .ToDictionary(step => step.Name, step => step.Before!.Id, StringComparer.Ordinal);
+    public static IReadOnlyDictionary<string, string> Existing(ImmutableArray<FileChange> changes) =>
+        changes.Where(change => change.Current is not null)
+            .ToDictionary(change => change.Name, change => change.Current!.Id, StringComparer.Ordinal);
 
     /// <returns>a copy of the spec, without the references that have no ID</returns>
     public static ServiceSpecDto Fill(

@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the API requests that deploy the files of a namespace: either its secrets or its configs.</summary>
-internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, ImmutableArray<FileStep> files)
+internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, ImmutableArray<FileChange> files)
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Existing(files), StringComparer.Ordinal);
 
@@ -13,10 +13,10 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
     public IReadOnlyDictionary<string, string> Ids => _ids;
 
     public IEnumerable<StackRequest> Writes(ImmutableArray<PlannedFile> planned) => files.Zip(planned)
-        .Where(pair => pair.First.Kind != FileStepKind.None).Select(pair => Write(pair.First, pair.Second.Location));
+        .Where(pair => pair.First.Kind != FileChangeKind.None).Select(pair => Write(pair.First, pair.Second.Location));
 
     public StackRequest Removal(TaskFileDto file) =>
-        new(ns.Run, $"remove {kind.Name}", file.Spec.Name!, ct => RemoveAsync(file, ct))
+        new(ns.Cli, $"remove {kind.Name}", file.Spec.Name!, ct => RemoveAsync(file, ct))
         {
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
             Phase = DeploymentPhases.Finish, OutputLines = [$"Removing {kind.Name} {file.Spec.Name}"],
@@ -24,40 +24,40 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
             Tolerates = error => IsStillNeeded(error) && error.ConflictsWith.Count == 0,
         };
 
-    public static void WarnNotRemoved(Invocation run, string file, string? reason) =>
-        run.Error.WriteLine($"Warning: kept {file}: {reason}. Run the command again later to remove it.");
+    public static void WarnNotRemoved(Invocation cli, string file, string? reason) =>
+        cli.Error.WriteLine($"Warning: kept {file}: {reason}. Run the command again later to remove it.");
 
-    private StackRequest Write(FileStep file, SourceLocation location)
+    private StackRequest Write(FileChange file, SourceLocation location)
     {
-        var wanted = file.Wanted!;
+        var desired = file.Desired!;
         // A new version inherits omitted fields, so templating must be turned off explicitly.
-        if (file.Kind == FileStepKind.Replace)
-            wanted = wanted with { Templating = wanted.Templating ?? new DriverDto { Name = "" } };
-        var verb = file.Kind switch { FileStepKind.Create => "create", FileStepKind.Label => "update", _ => "rotate" };
-        return new(ns.Run, $"{verb} {kind.Name}", file.Name, ct => SendAsync(file, wanted, ct))
+        if (file.Kind == FileChangeKind.Replace)
+            desired = desired with { Templating = desired.Templating ?? new DriverDto { Name = "" } };
+        var verb = file.Kind switch { FileChangeKind.Create => "create", FileChangeKind.Label => "update", _ => "rotate" };
+        return new(ns.Cli, $"{verb} {kind.Name}", file.Name, ct => SendAsync(file, desired, ct))
         {
-            Subject = $"{kind.Name} {file.Name}", Location = location, Body = wanted,
-            OutputLines = [$"{(file.Kind == FileStepKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
+            Subject = $"{kind.Name} {file.Name}", Location = location, Body = desired,
+            OutputLines = [$"{(file.Kind == FileChangeKind.Create ? "Creating" : "Updating")} {kind.Name} {file.Name}"],
             Query = Deferred(file) is { } names ? new Dictionary<string, string> { ["deferred"] = names } : null,
             MapError = error => error.ExitCode == ExitCode.Failed ? Explain(file, error) : error,
         };
     }
 
     /// <summary>The services that a rotation skips, because they wait for a job and are updated after it.</summary>
-    private string? Deferred(FileStep file)
+    private string? Deferred(FileChange file)
     {
-        if (file.Kind != FileStepKind.Replace)
+        if (file.Kind != FileChangeKind.Replace)
             return null;
-        var names = ns.Steps.Services.Where(step => step.Before is { Spec: var stored } && step.AwaitedJobs.Any()
-            && (kind == TaskFileClient.Secret ? stored.SecretNames() : stored.ConfigNames()).Contains(file.Name));
-        return string.Join(',', names.Select(step => step.Name)) is { Length: > 0 } list ? list : null;
+        var names = ns.Changes.Services.Where(change => change.Current is { Spec: var stored } && change.AwaitedJobs.Any()
+            && (kind == SecretOrConfigClient.Secret ? stored.SecretNames() : stored.ConfigNames()).Contains(file.Name));
+        return string.Join(',', names.Select(change => change.Name)) is { Length: > 0 } list ? list : null;
     }
 
-    private CliException Explain(FileStep file, CliException error)
+    private CliException Explain(FileChange file, CliException error)
     {
-        if (file.Wanted!.Driver is not null)
+        if (file.Desired!.Driver is not null)
             return new(ExitCode.NotFound, error.Message);
-        var isCertificate = ns.Steps.Services.Any(step => GatewayOptions.Certificates.Read(step.Before?.Spec.Labels)
+        var isCertificate = ns.Changes.Services.Any(change => GatewayOptions.Certificates.Read(change.Current?.Spec.Labels)
             .Contains(file.Name, StringComparer.OrdinalIgnoreCase));
         return isCertificate
             ? new(ExitCode.Conflict, error.Message, null,
@@ -65,29 +65,29 @@ internal sealed class FileRequests(NamespaceStep ns, ArgumentKind kind, Immutabl
             : error;
     }
 
-    private async Task SendAsync(FileStep file, TaskFileSpecDto wanted, CancellationToken ct)
+    private async Task SendAsync(FileChange file, TaskFileSpecDto desired, CancellationToken ct)
     {
-        var api = ns.Run.Api;
-        if (file.Kind == FileStepKind.Create)
-            _ids[file.Name] = (await api.CreateFileAsync(kind, wanted, ct)).Id;
-        else if (file.Kind == FileStepKind.Replace)
-            _ids[file.Name] = (await api.CreateFileVersionAsync(kind, file.Before!.Id, wanted, Deferred(file), ct)).Id;
+        var api = ns.Cli.Api;
+        if (file.Kind == FileChangeKind.Create)
+            _ids[file.Name] = (await api.CreateFileAsync(kind, desired, ct)).Id;
+        else if (file.Kind == FileChangeKind.Replace)
+            _ids[file.Name] = (await api.CreateFileVersionAsync(kind, file.Current!.Id, desired, Deferred(file), ct)).Id;
         else
-            await api.UpdateFileAsync(kind, file.Before!, wanted, ct);
+            await api.UpdateFileAsync(kind, file.Current!, desired, ct);
     }
 
     private async Task RemoveAsync(TaskFileDto file, CancellationToken ct)
     {
         try
         {
-            await ns.Run.Api.PruneFileAsync(kind, file.Id, ct);
+            await ns.Cli.Api.PruneFileAsync(kind, file.Id, ct);
         }
         catch (CliException e) when (IsStillNeeded(e))
         {
-            WarnNotRemoved(ns.Run, $"{kind.Name} {file.Spec.Name}", e.Message);
+            WarnNotRemoved(ns.Cli, $"{kind.Name} {file.Spec.Name}", e.Message);
         }
     }
 
     /// <summary>An in-use error is tolerated if there are services: a failed update rolls back to the file.</summary>
-    private bool IsStillNeeded(CliException error) => error.Code == ErrorCodes.InUse && !ns.Steps.Services.IsEmpty;
+    private bool IsStillNeeded(CliException error) => error.Code == ErrorCodes.InUse && !ns.Changes.Services.IsEmpty;
 }

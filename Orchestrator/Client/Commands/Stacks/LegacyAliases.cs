@@ -11,14 +11,14 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class LegacyAliases
 {
     public static async Task<StackPlan> OmitAsync(
-        Invocation run, StackPlan plan, StackState state, CancellationToken ct)
+        Invocation cli, StackPlan plan, StackState state, CancellationToken ct)
     {
         var stored = state.Services.ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var added = plan.Services.Select(item => Added(item, stored.GetValueOrDefault(item.Spec.Name!))).ToList();
         if (added.TrueForAll(aliases => aliases.Length == 0)
-            || (await run.Api.GetFeaturesAsync(ct)).ClusterFormat >= Formats.DataSafety)
+            || (await cli.Api.GetFeaturesAsync(ct)).ClusterFormat >= Formats.DataSafety)
             return plan;
-        run.Error.WriteLine("Warning: these names from container_name and links are not added to DNS, because an older "
+        cli.Error.WriteLine("Warning: these names from container_name and links are not added to DNS, because an older "
             + $"manager would replace tasks for them: {string.Join(", ", added.SelectMany(aliases => aliases))}. "
             + "Upgrade all managers, and deploy again.");
         return plan with { Services = [.. plan.Services.Zip(added, Without)] };

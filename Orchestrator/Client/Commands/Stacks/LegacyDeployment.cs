@@ -11,20 +11,20 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class LegacyDeployment
 {
     /// <returns>the planned steps, with the managers' preview of each service</returns>
-    public static Task<StackSteps> PreviewAsync(NamespaceStep ns, CancellationToken ct) =>
-        StackPreview.MapServicesAsync(ns.Plan, ns.Steps, async step =>
+    public static Task<StackChanges> PreviewAsync(NamespaceDeploy ns, CancellationToken ct) =>
+        StackPreview.MapServicesAsync(ns.Plan, ns.Changes, async change =>
         {
-            if (step.Wanted.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
-                await ns.ExistingRun.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
+            if (change.Desired.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
+                await ns.ExistingCli.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
             // Resuming a paused update would make these managers promote its canary.
-            if (step.Wanted.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
-                step = step with { Resumes = false };
+            if (change.Desired.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
+                change = change with { Resumes = false };
             if (!ns.IsNew)
-                step = await CompareAsync(ns.Run, step, ns.Steps, ct);
-            var warnings = step.Change?.Warnings ?? step.Placement?.Warnings ?? [];
-            return step.IsSent
-                ? step with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, step, ct)] }
-                : step;
+                change = await CompareAsync(ns.Cli, change, ns.Changes, ct);
+            var warnings = change.Diff?.Warnings ?? change.Placement?.Warnings ?? [];
+            return change.NeedsApply
+                ? change with { Warnings = [.. warnings, .. await AdmissionWarningsAsync(ns, change, ct)] }
+                : change;
         });
 
     /// <summary>A service that conflicts is retried after the others, and again after pruning.</summary>
@@ -66,91 +66,91 @@ internal static class LegacyDeployment
     }
 
     private static async Task<IReadOnlyList<string>> AdmissionWarningsAsync(
-        NamespaceStep ns, ServiceStep step, CancellationToken ct)
+        NamespaceDeploy ns, ServiceChange change, CancellationToken ct)
     {
-        var run = ns.ExistingRun;
+        var cli = ns.ExistingCli;
         // Versions before 0.3 have no plugins.
         var review = await OptionalCall.TryAsync(
-            () => run.Api.ReviewServiceAsync(step.Wanted, ns.IsNew ? ns.Name : null, ct),
-            e => LegacyErrors.IsUnknownRoute(e, run.Address));
+            () => cli.Api.ReviewServiceAsync(change.Desired, ns.IsNew ? ns.Name : null, ct),
+            e => LegacyErrors.IsUnknownRoute(e, cli.Address));
         return review is null ? [] : review.Warnings;
     }
 
-    private static async Task<ServiceStep> CompareAsync(
-        Invocation run, ServiceStep step, StackSteps steps, CancellationToken ct)
+    private static async Task<ServiceChange> CompareAsync(
+        Invocation cli, ServiceChange change, StackChanges changes, CancellationToken ct)
     {
-        var spec = WithExistingObjects(step.Wanted, steps);
+        var spec = WithExistingObjects(change.Desired, changes);
         try
         {
-            if (step.Before is null)
-                return step with { Placement = await run.Api.PlanPlacementAsync(spec, skipsAdmission: true, ct) };
-            var change = await run.Api.CompareServiceAsync(step.Before with { Spec = spec }, skipsAdmission: true, ct);
-            var omitted = UnpreviewedChanges(step.Wanted, steps).ToImmutableArray();
-            return step with { Change = omitted.IsEmpty ? change : WithChanges(change, omitted, step.Wanted) };
+            if (change.Current is null)
+                return change with { Placement = await cli.Api.PlanPlacementAsync(spec, skipsAdmission: true, ct) };
+            var diff = await cli.Api.CompareServiceAsync(change.Current with { Spec = spec }, skipsAdmission: true, ct);
+            var omitted = UnpreviewedChanges(change.Desired, changes).ToImmutableArray();
+            return change with { Diff = omitted.IsEmpty ? diff : WithChanges(diff, omitted, change.Desired) };
         }
         catch (CliException e) when (MayBeResolvedByOtherChanges(e))
         {
-            return step with { PreviewError = e.Message };
+            return change with { PreviewError = e.Message };
         }
 
         bool MayBeResolvedByOtherChanges(CliException error) => error.ExitCode == ExitCode.Conflict
-            ? ConflictsOnlyWithinStack(error, step, steps)
-            : error.Status is 400 or 404 && NeedsNewObjects(spec, steps);
+            ? ConflictsOnlyWithinStack(error, change, changes)
+            : error.Status is 400 or 404 && NeedsNewObjects(spec, changes);
     }
 
     /// <summary>Whether gateway labels need a network or secret that the deployment has yet to create or update. Such
     /// labels cannot be omitted from the preview, unlike mounts.</summary>
-    private static bool NeedsNewObjects(ServiceSpecDto spec, StackSteps steps) =>
+    private static bool NeedsNewObjects(ServiceSpecDto spec, StackChanges changes) =>
         spec.Labels?.Keys.Any(GatewayRules.DependsOnProxy) == true
         && (spec.TaskTemplate!.Networks is []
-            || steps.Secrets.Any(secret => secret.Kind != FileStepKind.None && spec.UsesSecret(secret.Name)));
+            || changes.Secrets.Any(secret => secret.Kind != FileChangeKind.None && spec.UsesSecret(secret.Name)));
 
-    private static bool ConflictsOnlyWithinStack(CliException conflict, ServiceStep step, StackSteps steps) =>
-        steps.Services.Where(other => other != step).Select(other => other.Name)
-            .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
+    private static bool ConflictsOnlyWithinStack(CliException conflict, ServiceChange change, StackChanges changes) =>
+        changes.Services.Where(other => other != change).Select(other => other.Name)
+            .Concat(changes.Removed.Select(service => service.Spec.Name ?? ""))
             .Any(name => conflict.ConflictsWith.Contains(name, StringComparer.OrdinalIgnoreCase));
 
     /// <summary>The spec without references to objects that do not exist yet, which managers would reject.</summary>
-    private static ServiceSpecDto WithExistingObjects(ServiceSpecDto wanted, StackSteps steps)
+    private static ServiceSpecDto WithExistingObjects(ServiceSpecDto desired, StackChanges changes)
     {
-        var newNetworks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        var spec = FileIds.Fill(wanted, FileIds.Existing(steps.Secrets), FileIds.Existing(steps.Configs));
+        var newNetworks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        var spec = FileIds.Fill(desired, FileIds.Existing(changes.Secrets), FileIds.Existing(changes.Configs));
         spec.TaskTemplate!.Networks =
             [.. (spec.TaskTemplate.Networks ?? []).Where(network => !newNetworks.Contains(network.Target))];
         return spec;
     }
 
-    private static IEnumerable<SpecChangeDto> UnpreviewedChanges(ServiceSpecDto wanted, StackSteps steps)
+    private static IEnumerable<SpecChangeDto> UnpreviewedChanges(ServiceSpecDto desired, StackChanges changes)
     {
-        var networks = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        return (wanted.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
+        var networks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        return (desired.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
             .Select(network => new SpecChangeDto { Field = "TaskTemplate.Networks", After = network.Target })
-            .Concat(FileChanges("TaskTemplate.ContainerSpec.Secrets", wanted.SecretNames(), steps.Secrets))
-            .Concat(FileChanges("TaskTemplate.ContainerSpec.Configs", wanted.ConfigNames(), steps.Configs));
+            .Concat(FileChanges("TaskTemplate.ContainerSpec.Secrets", desired.SecretNames(), changes.Secrets))
+            .Concat(FileChanges("TaskTemplate.ContainerSpec.Configs", desired.ConfigNames(), changes.Configs));
     }
 
     private static IEnumerable<SpecChangeDto> FileChanges(
-        string field, IEnumerable<string> names, ImmutableArray<FileStep> steps) =>
+        string field, IEnumerable<string> names, ImmutableArray<FileChange> changes) =>
         from name in names
-        join step in steps on name equals step.Name
-        where step.Kind is FileStepKind.Create or FileStepKind.Replace
+        join change in changes on name equals change.Name
+        where change.Kind is FileChangeKind.Create or FileChangeKind.Replace
         select new SpecChangeDto
         {
             Field = field,
-            Before = step.Kind == FileStepKind.Replace ? name : null,
-            After = step.Kind == FileStepKind.Replace ? $"{name} with new content" : name,
+            Before = change.Kind == FileChangeKind.Replace ? name : null,
+            After = change.Kind == FileChangeKind.Replace ? $"{name} with new content" : name,
         };
 
     /// <summary>A new network, secret or config replaces all tasks, but new content does not rerun a job.</summary>
     private static ServiceChangeDto WithChanges(
-        ServiceChangeDto change, ImmutableArray<SpecChangeDto> extra, ServiceSpecDto wanted)
+        ServiceChangeDto diff, ImmutableArray<SpecChangeDto> extra, ServiceSpecDto desired)
     {
-        var isJob = wanted.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
-        return change with
+        var isJob = desired.Mode is { ReplicatedJob: not null } or { GlobalJob: not null };
+        return diff with
         {
-            Changes = [.. change.Changes, .. extra],
-            Replaced = isJob ? 0 : change.Tasks,
-            RunsAgain = isJob && (change.RunsAgain || extra.Any(item => item.Before is null)),
+            Changes = [.. diff.Changes, .. extra],
+            Replaced = isJob ? 0 : diff.Tasks,
+            RunsAgain = isJob && (diff.RunsAgain || extra.Any(item => item.Before is null)),
         };
     }
 }

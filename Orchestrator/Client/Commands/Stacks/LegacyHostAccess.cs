@@ -19,11 +19,11 @@ internal static class LegacyHostAccess
         ["host-pid"] = ("pid", ServiceOptions.HostPid.Label),
     };
 
-    public static async Task<StackPlan> OmitAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    public static async Task<StackPlan> OmitAsync(Invocation cli, StackPlan plan, CancellationToken ct)
     {
         if (plan.Services.All(service => Requested(service.Spec).Length == 0))
             return plan;
-        var stored = (await run.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct))
+        var stored = (await cli.Api.ListServicesAsync(StackNames.FilterJson(plan.Name), withStatus: false, ct))
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var services = plan.Services.ToBuilder();
         foreach (var (index, service) in plan.Services.Index())
@@ -32,10 +32,10 @@ internal static class LegacyHostAccess
             if (!stored.TryGetValue(service.Spec.Name!, out var before) || requested.Length == 0
                 || requested == Requested(before.Spec))
                 continue;
-            var ignored = (await IgnoredAsync(run, before, requested, ct)).Select(value => Settings[value]).ToList();
+            var ignored = (await IgnoredAsync(cli, before, requested, ct)).Select(value => Settings[value]).ToList();
             if (ignored.Count == 0)
                 continue;
-            run.Error.WriteLine($"Warning: service {service.Spec.Name} is deployed without "
+            cli.Error.WriteLine($"Warning: service {service.Spec.Name} is deployed without "
                 + $"{string.Join(", ", ignored.Select(setting => setting.Key))}, as by the version that created it: "
                 + "no eligible node allows this host access. To grant it, start an upgraded node's daemon with "
                 + $"{HostAccessSetting.Flag} {requested}, and deploy again.");
@@ -50,15 +50,15 @@ internal static class LegacyHostAccess
         spec.Labels is null ? "" : HostAccessSetting.Format(HostAccessSetting.RequiredBy(spec.Labels));
 
     private static async Task<IReadOnlyList<string>> IgnoredAsync(
-        Invocation run, ServiceDto service, string requested, CancellationToken ct)
+        Invocation cli, ServiceDto service, string requested, CancellationToken ct)
     {
         var response = await OptionalCall.TryAsync(
-            () => run.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct), PathClient.IsUnsupported);
+            () => cli.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct), PathClient.IsUnsupported);
         if (response is not null)
             return response.Ignored;
         // Managers before 0.4 lack that endpoint. One that also lacks namespaces predates 0.3, and ignores all keys.
         var namespaces = await OptionalCall.TryAsync(
-            () => run.Api.ListNamespacesAsync(ct), LegacyErrors.IsUnknownRoute);
+            () => cli.Api.ListNamespacesAsync(ct), LegacyErrors.IsUnknownRoute);
         return namespaces is null ? requested.Split(',') : [];
     }
 }

@@ -29,10 +29,10 @@ internal static partial class ManifestFiles
 
     /// <returns>at least one object</returns>
     /// <exception cref="CliException">a file is missing, too large or invalid</exception>
-    public static ImmutableArray<Manifest> Read(Invocation run, InputFiles files, bool isRecursive = false)
+    public static ImmutableArray<Manifest> Read(Invocation cli, InputFiles files, bool isRecursive = false)
     {
         var manifests = ComposeFiles.Read(
-            run, () => ManifestReader.Read(Contents(files, isRecursive)), areManifests: true);
+            cli, () => ManifestReader.Read(Contents(files, isRecursive)), areManifests: true);
         return manifests.IsEmpty
             ? throw CliException.Usage(
                 "the files contain no Kubernetes objects, so nothing was sent", $"in {string.Join(", ", files.Named)}")
@@ -41,15 +41,15 @@ internal static partial class ManifestFiles
 
     /// <summary>Prints the warnings.</summary>
     public static ManifestPlan Plan(
-        Invocation run, string stack, string ns, ImmutableArray<Manifest> manifests,
+        Invocation cli, string stack, string ns, ImmutableArray<Manifest> manifests,
         IReadOnlyList<ExistingObject>? existing, GatewayPortsDto? gateway = null)
     {
         var input = new ManifestInput
         {
             Stack = stack, Namespace = ns, Manifests = manifests, Existing = existing, Gateway = gateway ?? new(),
         };
-        var plan = ComposeFiles.Read(run, () => ManifestPlanner.Plan(input), areManifests: true);
-        ComposeFiles.Warn(run, plan.Warnings);
+        var plan = ComposeFiles.Read(cli, () => ManifestPlanner.Plan(input), areManifests: true);
+        ComposeFiles.Warn(cli, plan.Warnings);
         return plan;
     }
 

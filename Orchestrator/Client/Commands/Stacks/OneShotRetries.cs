@@ -6,21 +6,21 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class OneShotRetries
 {
     /// <summary>Forces a new run by changing the desired specs.</summary>
-    public static async Task AddAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    public static async Task AddAsync(Invocation cli, StackChanges changes, CancellationToken ct)
     {
-        var awaited = steps.Services.SelectMany(step => step.AwaitedJobs).ToHashSet(StringComparer.Ordinal);
-        foreach (var step in steps.Services.Where(step => awaited.Contains(step.Name)))
-            if (step.Before is { } stored && await HasFailedAsync(run, stored, ct))
-                step.Wanted.TaskTemplate!.ForceUpdate++;
+        var awaited = changes.Services.SelectMany(change => change.AwaitedJobs).ToHashSet(StringComparer.Ordinal);
+        foreach (var change in changes.Services.Where(change => awaited.Contains(change.Name)))
+            if (change.Current is { } stored && await HasFailedAsync(cli, stored, ct))
+                change.Desired.TaskTemplate!.ForceUpdate++;
     }
 
-    private static async Task<bool> HasFailedAsync(Invocation run, ServiceDto service, CancellationToken ct)
+    private static async Task<bool> HasFailedAsync(Invocation cli, ServiceDto service, CancellationToken ct)
     {
         if (service.JobStatus is { } job)
             return job is { NextExecution: null, Runs: [.., { Outcome: "failed" }] };
         // A custom role can deploy without reading tasks.
         var tasks = await OptionalCall.TryAsync(
-            () => run.Api.ListTasksAsync([new("service", service.Id), new("_up-to-date", "true")], ct),
+            () => cli.Api.ListTasksAsync([new("service", service.Id), new("_up-to-date", "true")], ct),
             e => e.Status == 403);
         return tasks?.MaxBy(task => task.CreatedAt)?.Status.State is "failed" or "rejected";
     }

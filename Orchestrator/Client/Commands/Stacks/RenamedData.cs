@@ -8,16 +8,16 @@ internal static class RenamedData
 {
     /// <returns>warnings</returns>
     /// <exception cref="CliException">a service would run twice on the same data, which corrupts a database</exception>
-    public static List<string> Check(StackPlan plan, StackState state, StackSteps steps)
+    public static List<string> Check(StackPlan plan, StackState state, StackChanges changes)
     {
-        var warnings = steps.Services.SelectMany(AbandonedVolumeWarnings).ToList();
-        var orphans = OrphansByMount(plan, state, steps);
+        var warnings = changes.Services.SelectMany(AbandonedVolumeWarnings).ToList();
+        var orphans = OrphansByMount(plan, state, changes);
         var shared =
-            from step in steps.Services
-            where step.Before is null && IsLongRunning(step.Wanted) // a new service
-            from mount in DataMountsOf(step.Wanted)
+            from change in changes.Services
+            where change.Current is null && IsLongRunning(change.Desired) // a new service
+            from mount in DataMountsOf(change.Desired)
             from old in orphans[mount]
-            select new { New = step.Wanted, Old = old, mount.Source };
+            select new { New = change.Desired, Old = old, mount.Source };
         foreach (var pair in shared.DistinctBy(pair => (pair.New.Name, pair.Old.Name)))
         {
             var isDisabled = plan.DisabledServices.Contains(pair.Old.Name!);
@@ -37,20 +37,20 @@ internal static class RenamedData
     /// <summary>Orphans, as in Docker Compose, are deployed services that the files do not enable.</summary>
     /// <remarks>Omits the orphans that this deployment prunes.</remarks>
     private static ILookup<(string Source, string Target), ServiceSpecDto> OrphansByMount(
-        StackPlan plan, StackState state, StackSteps steps) => (
-        from service in steps.WithPruning(plan with { DisabledServices = [] }, state).Removed
-            .ExceptBy(steps.Removed.Select(pruned => pruned.Id), candidate => candidate.Id)
+        StackPlan plan, StackState state, StackChanges changes) => (
+        from service in changes.WithPruning(plan with { DisabledServices = [] }, state).Removed
+            .ExceptBy(changes.Removed.Select(pruned => pruned.Id), candidate => candidate.Id)
         where IsLongRunning(service.Spec)
         from mount in DataMountsOf(service.Spec)
         select (mount, service.Spec)).ToLookup(pair => pair.mount, pair => pair.Spec);
 
-    private static IEnumerable<string> AbandonedVolumeWarnings(ServiceStep step) =>
-        from old in step.Before?.Spec.Mounts() ?? []
+    private static IEnumerable<string> AbandonedVolumeWarnings(ServiceChange change) =>
+        from old in change.Current?.Spec.Mounts() ?? []
         where old is { Type: "volume", ReadOnly: false, Source.Length: > 0 }
-            && step.Wanted.Mounts().All(mount => mount.Source != old.Source)
-        from mount in DataMountsOf(step.Wanted)
+            && change.Desired.Mounts().All(mount => mount.Source != old.Source)
+        from mount in DataMountsOf(change.Desired)
         where mount.Target == old.Target?.TrimEnd('/')
-        select $"service {step.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
+        select $"service {change.Name} now mounts {mount.Source} at {mount.Target}: the data in volume {old.Source} is "
             + "kept, but not copied";
 
     private static bool IsLongRunning(ServiceSpecDto spec) =>

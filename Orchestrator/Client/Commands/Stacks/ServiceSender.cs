@@ -3,7 +3,7 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Creates or updates one service of a <see cref="StepwiseDeployment"/>.</summary>
-internal sealed class ServiceSender(Invocation run, ServiceStep step)
+internal sealed class ServiceSender(Invocation cli, ServiceChange change)
 {
     private const int MaxUpdateAttempts = 5;
 
@@ -12,17 +12,17 @@ internal sealed class ServiceSender(Invocation run, ServiceStep step)
     /// <returns>false if the service already has the spec</returns>
     public async Task<bool> SendAsync(ServiceSpecDto spec, bool isStale, CancellationToken ct)
     {
-        if (!step.IsSent)
+        if (!change.NeedsApply)
             return false;
-        if (step.Before is not { } stored)
+        if (change.Current is not { } stored)
         {
-            await ServiceUpdateCalls.CreateAsync(run, spec, step.RegistryAuth, ct);
+            await ServiceUpdateCalls.CreateAsync(cli, spec, change.RegistryAuth, ct);
             return true;
         }
         if (isStale)
         {
-            stored = await NameSearch.ServiceAsync(run, stored.Id, ct);
-            if (!step.IsForced && !await DiffersAsync(stored, spec, ct))
+            stored = await NameSearch.ServiceAsync(cli, stored.Id, ct);
+            if (!change.IsForced && !await DiffersAsync(stored, spec, ct))
                 return false;
         }
         await UpdateAsync(stored, spec, ct);
@@ -32,23 +32,23 @@ internal sealed class ServiceSender(Invocation run, ServiceStep step)
     /// <summary>Retries version conflicts unless the spec has changed: managers also update the version.</summary>
     private async Task UpdateAsync(ServiceDto stored, ServiceSpecDto spec, CancellationToken ct)
     {
-        await run.Api.RequirePodsAsync(spec, ct);
+        await cli.Api.RequirePodsAsync(spec, ct);
         var current = stored;
         for (var attempt = 1; ; attempt++)
             try
             {
-                var response = await run.Api.DeployServiceAsync(current with { Spec = spec }, step.RegistryAuth, ct);
-                ServiceUpdateCalls.Warn(run, response.Warnings);
+                var response = await cli.Api.DeployServiceAsync(current with { Spec = spec }, change.RegistryAuth, ct);
+                ServiceUpdateCalls.Warn(cli, response.Warnings);
                 return;
             }
             catch (CliException e) when (e.Code == ErrorCodes.VersionConflict && attempt < MaxUpdateAttempts)
             {
-                current = await NameSearch.ServiceAsync(run, stored.Id, ct);
+                current = await NameSearch.ServiceAsync(cli, stored.Id, ct);
                 if (await DiffersAsync(current, stored.Spec, ct))
                     throw;
             }
     }
 
     private async Task<bool> DiffersAsync(ServiceDto service, ServiceSpecDto spec, CancellationToken ct) =>
-        (await run.Api.CompareServiceAsync(service with { Spec = spec }, skipsAdmission: true, ct)).Changes.Count > 0;
+        (await cli.Api.CompareServiceAsync(service with { Spec = spec }, skipsAdmission: true, ct)).Changes.Count > 0;
 }

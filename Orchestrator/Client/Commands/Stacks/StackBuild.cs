@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Builds the images of a stack with the local Docker engine, and pushes them to the nodes.</summary>
 /// <param name="builds">false skips building: services then only keep the images of earlier builds</param>
-internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
+internal sealed class StackBuild(Invocation cli, bool builds) : IDisposable
 {
     public const string FlagName = "--build";
 
@@ -23,7 +23,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
     /// <summary>Builds each image once, and writes the image references into the plan. Pushes nothing.</summary>
     public async Task PrepareAsync(StackPlan plan, CancellationToken ct)
     {
-        var names = await BuildNames.ChooseAsync(run, plan, ct);
+        var names = await BuildNames.ChooseAsync(cli, plan, ct);
         foreach (var container in plan.Services.SelectMany(service => service.Spec.TaskTemplate.Containers()))
             container.Image = names.GetValueOrDefault(container.Image ?? "") ?? container.Image;
         if (builds)
@@ -34,7 +34,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
     public async Task PushAsync(CancellationToken ct)
     {
         var pushes = _built.Where(pair => _pushed.Add(pair.Key)).Select(pair =>
-            new ImagePush(run, pair.Value.Archive, pair.Key, pair.Value.Images[0].Value) { IsBuild = true }).ToList();
+            new ImagePush(cli, pair.Value.Archive, pair.Key, pair.Value.Images[0].Value) { IsBuild = true }).ToList();
         // Check the other images before pushing the first, so that no tag changes if the manager rejects one.
         foreach (var push in pushes.Skip(1))
             await push.CheckAsync(ct);
@@ -56,10 +56,10 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
             .DistinctBy(service => service.Build!.Image).ToList();
         if (services.Count == 0)
         {
-            run.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");
+            cli.Error.WriteLine($"Warning: {FlagName} has no effect: no service has a build section");
             return;
         }
-        await ImageCommands.RequireSupportAsync(run, ct);
+        await ImageCommands.RequireSupportAsync(cli, ct);
         foreach (var service in services)
         {
             var tag = names.GetValueOrDefault(service.Build!.Image, service.Build.Image);
@@ -75,7 +75,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         var tag = await RunBuildAsync(service, build, ct);
         try
         {
-            return await ImageSource.FromEngineAsync(run, tag, ct);
+            return await ImageSource.FromEngineAsync(cli, tag, ct);
         }
         finally
         {
@@ -84,7 +84,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
     }
 
     private Task<int> UntagAsync(string tag) =>
-        run.Context.RunDocker(new(["rmi", "--no-prune", tag]), Stream.Null, CancellationToken.None);
+        cli.Context.RunDocker(new(["rmi", "--no-prune", tag]), Stream.Null, CancellationToken.None);
 
     /// <summary>First builds the images of other services that this build uses as contexts (its bases).</summary>
     /// <returns>the temporary tag</returns>
@@ -93,7 +93,7 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
         foreach (var other in build.Bases.Where(other => !_inEngine.Contains(other.Image)))
             await UntagAsync(await RunBuildAsync(service, other, ct));
         var tag = $"swarmnet-build:{IdSource.Secure.Next()}";
-        await using var output = run.Context.OpenErrorOutput();
+        await using var output = cli.Context.OpenErrorOutput();
         await RunAsync([]);
         // A builder outside the engine needs --load. It is not the default because the classic builder rejects it.
         if (!await IsInEngineAsync())
@@ -109,16 +109,16 @@ internal sealed class StackBuild(Invocation run, bool builds) : IDisposable
 
         async Task RunAsync(string[] flags)
         {
-            string[] quiet = run.IsOn("--quiet") ? ["--quiet"] : [];
+            string[] quiet = cli.IsOn("--quiet") ? ["--quiet"] : [];
             string[] arguments = ["build", .. quiet, .. flags, $"--tag={tag}", .. build.Arguments];
-            if (await run.Context.RunDocker(new(arguments, build.Variables), output, ct) != 0)
+            if (await cli.Context.RunDocker(new(arguments, build.Variables), output, ct) != 0)
                 throw new CliException(ExitCode.Failed, $"building service {service} failed, so nothing was deployed");
         }
 
         async Task<bool> IsInEngineAsync()
         {
             using var ids = new MemoryStream();
-            return await run.Context.RunDocker(new(["images", "--quiet", tag]), ids, ct) == 0 && ids.Length > 0;
+            return await cli.Context.RunDocker(new(["images", "--quiet", tag]), ids, ct) == 0 && ids.Length > 0;
         }
     }
 

@@ -16,21 +16,21 @@ internal static class StackConfig
         Flags = [ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, Flag.Switch(Raw, "Do not interpolate variables")],
     };
 
-    private static Task<int> Run(Invocation run, CancellationToken ct)
+    private static Task<int> Run(Invocation cli, CancellationToken ct)
     {
-        var files = ComposeFiles.Of(run);
-        run.Out.Write(ManifestFiles.AreManifests(files)
-            ? Objects(run, files)
-            : ComposeFiles.Merge(run, files, keepsVariables: run.IsOn(Raw)));
+        var files = ComposeFiles.Of(cli);
+        cli.Out.Write(ManifestFiles.AreManifests(files)
+            ? Objects(cli, files)
+            : ComposeFiles.Merge(cli, files, keepsVariables: cli.IsOn(Raw)));
         return Task.FromResult(ExitCode.Ok);
     }
 
-    private static string Objects(Invocation run, InputFiles files)
+    private static string Objects(Invocation cli, InputFiles files)
     {
-        var manifests = ManifestFiles.Read(run, files);
+        var manifests = ManifestFiles.Read(cli, files);
         // The command has no stack name. A one-letter placeholder cannot make an object's name too long.
         ManifestFiles.Plan(
-            run, stack: "s", run.Globals.Namespace ?? TargetNamespaces.Default, manifests, existing: null);
+            cli, stack: "s", cli.Globals.Namespace ?? TargetNamespaces.Default, manifests, existing: null);
         return string.Join("---\n", manifests.Select(item => YamlWriter.Write(item.Body, escapeDollars: false)));
     }
 }

@@ -6,17 +6,17 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Finds missing external objects, and names that belong to objects outside the stack. Pure.</summary>
 internal static class StackConflicts
 {
-    public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
+    public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackChanges changes) =>
     [
         .. NetworkConflicts(plan, state),
         .. MissingExternals("secret", plan, plan.Secrets, state.Secrets),
         .. MissingExternals("config", plan, plan.Configs, state.Configs),
-        .. NotOwned("secret", plan, plan.Secrets, steps.Secrets),
-        .. NotOwned("config", plan, plan.Configs, steps.Configs),
+        .. NotOwned("secret", plan, plan.Secrets, changes.Secrets),
+        .. NotOwned("config", plan, plan.Configs, changes.Configs),
         .. CaseMismatches("secret", plan.Secrets, state.Secrets),
         .. CaseMismatches("config", plan.Configs, state.Configs),
         .. ServiceConflicts(plan, state),
-        .. ServiceNameConflicts(plan, steps),
+        .. ServiceNameConflicts(plan, changes),
     ];
 
     public static string Describe(IEnumerable<ServiceSpecDto> users) => string.Join(", ", users
@@ -27,11 +27,11 @@ internal static class StackConflicts
         string.Join('\n', reasons), "Change or delete the objects that need them first, or in the same command.");
 
     /// <summary>Services in which a mount would change between a named volume and a host path or NFS share.</summary>
-    public static IEnumerable<ServiceSpecDto> StorageChanges(StackSteps steps) =>
-        from step in steps.Services
-        where step.Before is { } before && PersistentMounts(before.Spec)
-            .Any(old => PersistentMounts(step.Wanted).Contains(old with { IsNamed = !old.IsNamed }))
-        select step.Wanted;
+    public static IEnumerable<ServiceSpecDto> StorageChanges(StackChanges changes) =>
+        from step in changes.Services
+        where step.Current is { } current && PersistentMounts(current.Spec)
+            .Any(old => PersistentMounts(step.Desired).Contains(old with { IsNamed = !old.IsNamed }))
+        select step.Desired;
 
     private static IEnumerable<(string? Container, string? Target, bool IsNamed)> PersistentMounts(
         ServiceSpecDto spec) =>
@@ -75,17 +75,17 @@ internal static class StackConflicts
         }
     }
 
-    private static IEnumerable<string> Differences(NetworkCreateDto wanted, NetworkDto network)
+    private static IEnumerable<string> Differences(NetworkCreateDto desired, NetworkDto network)
     {
-        if (wanted.Driver != network.Driver)
+        if (desired.Driver != network.Driver)
             yield return "driver";
-        if (wanted.Internal != network.Internal)
+        if (desired.Internal != network.Internal)
             yield return "internal";
-        if (wanted.Attachable != network.Attachable)
+        if (desired.Attachable != network.Attachable)
             yield return "attachable";
-        if (wanted.EnableIpv6 is { } ipv6 && ipv6 != network.EnableIpv6)
+        if (desired.EnableIpv6 is { } ipv6 && ipv6 != network.EnableIpv6)
             yield return "enable_ipv6";
-        if (wanted.Ipam?.Config is { } pools
+        if (desired.Ipam?.Config is { } pools
             && pools.Select(pool => pool.Subnet).Except((network.Ipam.Config ?? []).Select(pool => pool.Subnet)).Any())
             yield return "ipam";
     }
@@ -102,10 +102,10 @@ internal static class StackConflicts
     /// <summary>Reports a secret or config that would be replaced, but does not belong to the stack. Replacing it would
     /// change the services of other owners, and removing the stack would then delete it.</summary>
     private static IEnumerable<ComposeProblem> NotOwned(
-        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileStep> steps) =>
-        from pair in planned.Zip(steps, (file, step) => (file, step))
-        where pair.step is { Kind: FileStepKind.Replace, Before: { } before }
-            && StackNames.Of(before.Spec.Labels) != plan.Name
+        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileChange> changes) =>
+        from pair in planned.Zip(changes, (file, step) => (file, step))
+        where pair.step is { Kind: FileChangeKind.Replace, Current: { } current }
+            && StackNames.Of(current.Spec.Labels) != plan.Name
         select Error(pair.file.Location, $"{kind} {pair.file.Name} already exists with different content and does not "
             + $"belong to this stack: {RenameHint(plan)}");
 
@@ -125,14 +125,14 @@ internal static class StackConflicts
         : "set external: true to use it, or choose another name";
 
     /// <summary>A "service name" is a DNS name that is stored as its own object, like a Kubernetes Service.</summary>
-    private static IEnumerable<ComposeProblem> ServiceNameConflicts(StackPlan plan, StackSteps steps)
+    private static IEnumerable<ComposeProblem> ServiceNameConflicts(StackPlan plan, StackChanges changes)
     {
-        foreach (var (planned, step) in plan.ServiceNames.Zip(steps.Names))
+        foreach (var (planned, step) in plan.ServiceNames.Zip(changes.Names))
         {
             var name = planned.Spec.Name;
             if (ServiceNameRules.ProblemOf(planned.Spec) is { } problem)
                 yield return Error(planned.Location, $"service name {name}: {problem}");
-            else if (step.Before is { } before && StackNames.Of(before.Spec.Labels) != plan.Name)
+            else if (step.Current is { } current && StackNames.Of(current.Spec.Labels) != plan.Name)
                 yield return Error(planned.Location, $"service name {name} already exists and does not belong to this "
                     + $"stack: choose another name, or remove the existing one with swarmnet service-name rm {name}");
         }

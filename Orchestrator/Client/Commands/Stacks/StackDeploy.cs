@@ -21,7 +21,7 @@ internal static class StackDeploy
             "swarmnet stack deploy --dry-run shop", "swarmnet stack deploy --build shop",
             "swarmnet stack deploy -c manifests/ shop", "helm template shop ./chart | swarmnet stack deploy -c - shop",
         ],
-        OneName = StackNames.Kind,
+        NameArgument = StackNames.Kind,
         Flags =
         [
             ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
@@ -36,7 +36,7 @@ internal static class StackDeploy
         "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.", DiffAsync)
     {
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
-        OneName = StackNames.Kind,
+        NameArgument = StackNames.Kind,
         Flags =
         [
             ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
@@ -49,64 +49,64 @@ internal static class StackDeploy
         "Remove the stack's services and backup policies that are not in the files; with manifests, also secrets "
         + "and configs");
 
-    private static Task<int> DiffAsync(Invocation run, CancellationToken ct) =>
-        RunAsync(run, isPreview: true, builds: false, ct);
+    private static Task<int> DiffAsync(Invocation cli, CancellationToken ct) =>
+        RunAsync(cli, isPreview: true, builds: false, ct);
 
-    private static Task<int> DeployAsync(Invocation run, CancellationToken ct)
+    private static Task<int> DeployAsync(Invocation cli, CancellationToken ct)
     {
-        var builds = run.IsOn(StackBuild.FlagName);
-        if (builds && run.IsOn(DryRunFlag))
+        var builds = cli.IsOn(StackBuild.FlagName);
+        if (builds && cli.IsOn(DryRunFlag))
             throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {DryRunFlag}");
-        return RunAsync(run, run.IsOn(DryRunFlag), builds, ct);
+        return RunAsync(cli, cli.IsOn(DryRunFlag), builds, ct);
     }
 
-    private static async Task<int> RunAsync(Invocation run, bool isPreview, bool builds, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, bool isPreview, bool builds, CancellationToken ct)
     {
-        var timeout = isPreview ? null : ConvergenceOptions.Timeout(run);
-        var files = ComposeFiles.Of(run);
-        var submissions = new Submissions(run, timeout);
+        var timeout = isPreview ? null : ConvergenceOptions.Timeout(cli);
+        var files = ComposeFiles.Of(cli);
+        var retrier = new DeployRetrier(cli, timeout);
         if (!ManifestFiles.AreManifests(files))
-            return await RunComposeAsync(run, files, submissions, isPreview, builds, ct);
+            return await RunComposeAsync(cli, files, retrier, isPreview, builds, ct);
         if (builds)
             throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
-        var stack = new ManifestStack(run, files, run.IsOn(Prune));
-        return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(submissions, ct);
+        var stack = new ManifestStack(cli, files, cli.IsOn(Prune));
+        return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(retrier, ct);
     }
 
     private static async Task<int> RunComposeAsync(
-        Invocation run, InputFiles files, Submissions submissions, bool isPreview, bool builds, CancellationToken ct)
+        Invocation cli, InputFiles files, DeployRetrier retrier, bool isPreview, bool builds, CancellationToken ct)
     {
-        using var images = new StackBuild(run, builds);
-        var (preview, deployment) = await Submissions.WithFreshPlanAsync(PlanAndSendAsync);
-        var steps = preview.Steps;
+        using var images = new StackBuild(cli, builds);
+        var (preview, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
+        var changes = preview.Changes;
         if (isPreview)
         {
-            StackDiff.Write(run.Out, steps);
-            return steps.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
+            StackDiff.Write(cli.Out, changes);
+            return changes.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
-        if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
-            run.Error.WriteLine(UpToDate);
-        await run.Out.FlushAsync(ct);
+        if (changes.IsEmpty && !changes.Services.Any(change => change.NeedsApply))
+            cli.Error.WriteLine(UpToDate);
+        await cli.Out.FlushAsync(ct);
         var revision = deployment.RevisionIn(preview);
-        var (exitCode, isComplete) = await WaitAsync(run, steps, revision, submissions.TimeLeft, ct);
+        var (exitCode, isComplete) = await WaitAsync(cli, changes, revision, retrier.TimeLeft, ct);
         if (isComplete)
             await deployment.FinishAsync(ct);
         return exitCode;
 
         // Retried if another deployment changes the stack after baseIndex, the Raft index at which planning began.
-        async Task<(NamespaceStep, StackDeployment)> PlanAndSendAsync()
+        async Task<(NamespaceDeploy, StackDeployment)> PlanAndSendAsync()
         {
-            var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
+            var plan = await ComposeFiles.PlanAsync(cli, files, StackNames.Check(cli.Arguments[0]), builds, ct);
             await images.PrepareAsync(plan, ct);
-            var baseIndex = isPreview ? null : await run.Api.GetDeploymentBasisAsync(ct);
-            var diff = await StackPreview.CreateAsync(run, plan, run.IsOn(Prune), ct);
-            var attempt = new StackDeployment([diff], run.Out) { BaseIndex = baseIndex, BuiltImages = images.Names };
+            var baseIndex = isPreview ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
+            var diff = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), ct);
+            var attempt = new StackDeployment([diff], cli.Out) { BaseIndex = baseIndex, BuiltImages = images.Names };
             await attempt.ValidateAsync(isPreview, ct);
             if (isPreview)
                 return (diff, attempt);
             await images.PushAsync(ct);
-            DeletedMounts.Warn(run, diff.Steps);
-            await attempt.SendAsync(submissions, waits: !run.IsOn("--detach"), ct);
+            DeletedMounts.Warn(cli, diff.Changes);
+            await attempt.SendAsync(retrier, waits: !cli.IsOn("--detach"), ct);
             return (diff, attempt);
         }
     }
@@ -114,23 +114,23 @@ internal static class StackDeploy
     /// <param name="revision">see <see cref="StackWatcher.Revision"/></param>
     /// <returns>the exit code, and whether the deployment has succeeded: false while canaries await promotion</returns>
     public static async Task<(int ExitCode, bool IsComplete)> WaitAsync(
-        Invocation run, StackSteps steps, ulong? revision, TimeSpan? timeout, CancellationToken ct)
+        Invocation cli, StackChanges changes, ulong? revision, TimeSpan? timeout, CancellationToken ct)
     {
-        var stack = run.Arguments[0];
-        var watcher = new StackWatcher(run, stack, StackNames.Filter(stack))
+        var stack = cli.Arguments[0];
+        var watcher = new StackWatcher(cli, stack, StackNames.Filter(stack))
         {
             IsDeployment = true, Revision = revision,
         };
-        var exitCode = run.IsOn("--detach")
+        var exitCode = cli.IsOn("--detach")
             ? ExitCode.Ok
             : await watcher.WatchAsync(
-                steps.Services.Select(step => step.Name),
-                steps.Services.Where(step => !step.IsSent).Select(step => step.Name).ToHashSet(StringComparer.Ordinal),
-                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
-        if (exitCode == ExitCode.Ok && !run.IsOn("--detach"))
-            await StackPaths.VerifyUploadsAsync(run, steps, ct);
+                changes.Services.Select(change => change.Name),
+                changes.Services.Where(change => !change.NeedsApply).Select(change => change.Name).ToHashSet(StringComparer.Ordinal),
+                cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
+        if (exitCode == ExitCode.Ok && !cli.IsOn("--detach"))
+            await StackPaths.VerifyUploadsAsync(cli, changes, ct);
         if (exitCode == ExitCode.Ok)
-            await ServiceUrls.ReportAsync(run, steps.Services.Select(step => step.Wanted), service: null, ct);
+            await ServiceUrls.ReportAsync(cli, changes.Services.Select(change => change.Desired), service: null, ct);
         return (exitCode, exitCode == ExitCode.Ok && !watcher.AwaitsPromotion);
     }
 }

@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal sealed class StackDeployment
 {
-    private readonly IReadOnlyList<NamespaceStep> _namespaces;
+    private readonly IReadOnlyList<NamespaceDeploy> _namespaces;
     private readonly List<StackRequests> _requestSets;
     private readonly List<StackRequest> _finalRequests;
     private readonly DeploymentLog _log;
@@ -20,13 +20,13 @@ internal sealed class StackDeployment
 
     /// <param name="log">gets a line for each request</param>
     /// <param name="last">requests to run after all others (<see cref="DeploymentPhases.Finish"/>)</param>
-    public StackDeployment(IReadOnlyList<NamespaceStep> steps, TextWriter log, params IEnumerable<StackRequest> last)
+    public StackDeployment(IReadOnlyList<NamespaceDeploy> namespaces, TextWriter log, params IEnumerable<StackRequest> last)
     {
-        (_namespaces, _finalRequests) = (steps, [.. last]);
-        _requestSets = [.. steps.Select(ns => new StackRequests(ns))];
-        var namespaceOf = steps.Zip(_requestSets)
+        (_namespaces, _finalRequests) = (namespaces, [.. last]);
+        _requestSets = [.. namespaces.Select(ns => new StackRequests(ns))];
+        var namespaceOf = namespaces.Zip(_requestSets)
             .SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
-        _log = new(log, namespaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
+        _log = new(log, namespaceOf.ToDictionary(), hasHeadings: namespaces.Count > 1);
     }
 
     /// <summary>The state index before the stack was read, to detect conflicts; null disables the batch.</summary>
@@ -37,14 +37,14 @@ internal sealed class StackDeployment
 
     /// <summary>The CLI context for API calls. Prefers one with no namespace, because requests inherit it.</summary>
     private Invocation ApiInvocation =>
-        (_namespaces.FirstOrDefault(ns => ns.ExistingRun.Address.Namespace is null) ?? _namespaces[0]).ExistingRun;
+        (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
 
     private DeploymentDto EmptyDeployment =>
         new() { Stack = _namespaces[0].Plan.Name, Basis = BaseIndex, BuiltImages = BuiltImages };
 
     private string Source => _namespaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
-    /// <summary>Fills in <see cref="NamespaceStep.Steps"/> without changing anything in the cluster.</summary>
+    /// <summary>Fills in <see cref="NamespaceDeploy.Changes"/> without changing anything in the cluster.</summary>
     /// <param name="isPreview">nothing will be sent</param>
     /// <exception cref="CliException">the managers refuse the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
@@ -57,14 +57,14 @@ internal sealed class StackDeployment
             return;
         }
         foreach (var ns in _namespaces)
-            ns.Steps = await LegacyDeployment.PreviewAsync(ns, ct);
+            ns.Changes = await LegacyDeployment.PreviewAsync(ns, ct);
     }
 
-    /// <param name="submissions">retries the submission; null submits only once</param>
+    /// <param name="retrier">retries the submission; null submits only once</param>
     /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
-    public async Task SendAsync(Submissions? submissions, bool waits, CancellationToken ct)
+    public async Task SendAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
-        if (BaseIndex is not null && _ordered is not null && await TrySubmitAsync(submissions, waits, ct))
+        if (BaseIndex is not null && _ordered is not null && await TrySubmitAsync(retrier, waits, ct))
             return;
         var requests = _ordered ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
         _stepwise = new(_namespaces, requests, _ordered is not null, _log);
@@ -72,7 +72,7 @@ internal sealed class StackDeployment
     }
 
     /// <returns>the stack revision; null unless the leader executes the deployment in that namespace</returns>
-    public ulong? RevisionIn(NamespaceStep ns)
+    public ulong? RevisionIn(NamespaceDeploy ns)
     {
         if (ns.Name.Length == 0)
             return _revisions.Count == 0 ? null : _revisions.Values.Single();
@@ -109,13 +109,13 @@ internal sealed class StackDeployment
         }
     }
 
-    private async Task<bool> TrySubmitAsync(Submissions? submissions, bool waits, CancellationToken ct)
+    private async Task<bool> TrySubmitAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
         var inner = new List<StackRequest>();
         foreach (var set in _requestSets)
             inner.AddRange(await set.PrepareSubmissionAsync(ct));
         var requests = WithSetupAndFinish(inner);
-        if (await (submissions?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
+        if (await (retrier?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
         {
             _requestSets.ForEach(set => set.AbandonSubmission());
             return false;
@@ -132,7 +132,7 @@ internal sealed class StackDeployment
                 _log.Write(request);
             var hasFailed = result is { Status: not null, Deferred: false }; // only errors have a status
             if (hasFailed && request.Action.Split(' ') is ["remove", var kind])
-                FileRequests.WarnNotRemoved(request.Run, $"{kind} {request.Name}", result.Error?.Message);
+                FileRequests.WarnNotRemoved(request.Cli, $"{kind} {request.Name}", result.Error?.Message);
         }
         ServiceUpdateCalls.Warn(ApiInvocation, [.. warnings.Union(plan.Warnings ?? [])]);
         AnnounceDeferred(
@@ -143,9 +143,9 @@ internal sealed class StackDeployment
             DeploymentBatch.PostAsync(ApiInvocation, requests, EmptyDeployment, Source, isSubmission: true, ct);
     }
 
-    public static void AnnounceDeferred(Invocation run, IEnumerable<string> names)
+    public static void AnnounceDeferred(Invocation cli, IEnumerable<string> names)
     {
         if (string.Join(", ", names) is { Length: > 0 } list)
-            run.Error.WriteLine($"Pruned once the stack's services are ready: {list}");
+            cli.Error.WriteLine($"Pruned once the stack's services are ready: {list}");
     }
 }

@@ -10,60 +10,60 @@ internal static class StackDiff
     private const string Changed = "~";
     private const string Deleted = "-";
 
-    public static void Write(TextWriter output, StackSteps steps)
+    public static void Write(TextWriter output, StackChanges changes)
     {
-        if (steps.IsEmpty)
+        if (changes.IsEmpty)
         {
             output.WriteLine("Nothing would change.");
             return;
         }
-        foreach (var service in steps.Removed)
+        foreach (var service in changes.Removed)
             output.WriteLine($"{Deleted} service {service.Spec.Name}");
-        foreach (var name in steps.RemovedNames)
+        foreach (var name in changes.RemovedNames)
             output.WriteLine($"{Deleted} service name {name.Spec.Name}");
-        foreach (var secret in steps.RemovedSecrets)
+        foreach (var secret in changes.RemovedSecrets)
             output.WriteLine($"{Deleted} secret {secret.Spec.Name}");
-        foreach (var config in steps.RemovedConfigs)
+        foreach (var config in changes.RemovedConfigs)
             output.WriteLine($"{Deleted} config {config.Spec.Name}");
-        foreach (var policy in steps.RemovedBackups)
+        foreach (var policy in changes.RemovedBackups)
             output.WriteLine($"{Deleted} backup policy {policy.Volume}");
-        foreach (var network in steps.Networks)
+        foreach (var network in changes.Networks)
             output.WriteLine($"{Added} network {network.Name}");
-        Write(output, "secret", steps.Secrets);
-        Write(output, "config", steps.Configs);
-        foreach (var step in steps.Names.Where(step => step.IsChange))
-            Write(output, step);
-        foreach (var step in steps.Services.Where(step => step.IsChange))
+        Write(output, "secret", changes.Secrets);
+        Write(output, "config", changes.Configs);
+        foreach (var change in changes.Names.Where(change => change.IsChange))
+            Write(output, change);
+        foreach (var change in changes.Services.Where(change => change.IsChange))
         {
-            Write(output, step);
-            foreach (var warning in step.Warnings)
+            Write(output, change);
+            foreach (var warning in change.Warnings)
                 output.WriteLine($"    warning: {warning}");
         }
-        foreach (var step in steps.Backups)
+        foreach (var change in changes.Backups)
         {
-            output.WriteLine($"{(step.Before is null ? Added : Changed)} backup policy {step.Volume}");
-            foreach (var line in step.Differences)
+            output.WriteLine($"{(change.Current is null ? Added : Changed)} backup policy {change.Volume}");
+            foreach (var line in change.Differences)
                 output.WriteLine($"    {line}");
         }
-        output.WriteLine(Summary(steps));
+        output.WriteLine(Summary(changes));
     }
 
-    private static void Write(TextWriter output, string kind, ImmutableArray<FileStep> files)
+    private static void Write(TextWriter output, string kind, ImmutableArray<FileChange> files)
     {
         foreach (var file in files)
-            if (file.Kind == FileStepKind.Create)
+            if (file.Kind == FileChangeKind.Create)
                 output.WriteLine($"{Added} {kind} {file.Name}");
-            else if (file.Kind != FileStepKind.None)
+            else if (file.Kind != FileChangeKind.None)
                 output.WriteLine($"{Changed} {kind} {file.Name}: "
-                    + (file.Kind == FileStepKind.Label ? "labels changed" : "content changed"));
+                    + (file.Kind == FileChangeKind.Label ? "labels changed" : "content changed"));
     }
 
-    private static void Write(TextWriter output, ServiceNameStep step)
+    private static void Write(TextWriter output, ServiceNameChange change)
     {
-        output.WriteLine($"{(step.Before is null ? Added : Changed)} service name {step.Wanted.Name}");
-        if (step.Before is null)
+        output.WriteLine($"{(change.Current is null ? Added : Changed)} service name {change.Desired.Name}");
+        if (change.Current is null)
             return;
-        foreach (var (before, after) in Fields(step.Before.Spec).Zip(Fields(step.Wanted)))
+        foreach (var (before, after) in Fields(change.Current.Spec).Zip(Fields(change.Desired)))
             if (before.Text != after.Text)
                 output.WriteLine("    " + SpecChanges.Line(new SpecChangeDto
                 {
@@ -89,39 +89,39 @@ internal static class StackDiff
         static string Word(bool isOn) => isOn ? "true" : "false";
     }
 
-    private static void Write(TextWriter output, ServiceStep step)
+    private static void Write(TextWriter output, ServiceChange change)
     {
-        if (step.Before is null)
+        if (change.Current is null)
         {
-            output.WriteLine($"{Added} service {step.Name}: "
-                + TextFormat.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false)
-                + PlacementNote(step));
+            output.WriteLine($"{Added} service {change.Name}: "
+                + TextFormat.Image(change.Desired.TaskTemplate?.ContainerSpec?.Image, inFull: false)
+                + PlacementNote(change));
             return;
         }
-        if (step.Change is not { } change)
+        if (change.Diff is not { } diff)
         {
-            output.WriteLine($"{Changed} service {step.Name}: depends on other changes: {step.PreviewError}");
+            output.WriteLine($"{Changed} service {change.Name}: depends on other changes: {change.PreviewError}");
             return;
         }
-        output.WriteLine($"{Changed} service {step.Name}: {Replaced(change)}");
-        if (step.Resumes)
+        output.WriteLine($"{Changed} service {change.Name}: {Replaced(diff)}");
+        if (change.Resumes)
             output.WriteLine("    the paused update would resume");
-        foreach (var field in change.Changes)
+        foreach (var field in diff.Changes)
             output.WriteLine($"    {SpecChanges.Line(field)}");
     }
 
-    private static string PlacementNote(ServiceStep step) =>
-        step.PreviewError is { } reason ? $", which depends on other changes: {reason}"
-            : step.Placement is not { } plan ? ""
+    private static string PlacementNote(ServiceChange change) =>
+        change.PreviewError is { } reason ? $", which depends on other changes: {reason}"
+            : change.Placement is not { } plan ? ""
             : plan.Placed == plan.Tasks ? $", {DecisionText.Count(plan.Tasks, "task")}"
             : $", {plan.Placed} of {DecisionText.Count(plan.Tasks, "task")} can be scheduled now: {plan.Next.Reason}";
 
-    private static string Replaced(ServiceChangeDto change) => change.RunsAgain
+    private static string Replaced(ServiceChangeDto diff) => diff.RunsAgain
         ? "the job would run again"
-        : $"{change.Replaced} of {DecisionText.Count(change.Tasks, "task")} would be replaced";
+        : $"{diff.Replaced} of {DecisionText.Count(diff.Tasks, "task")} would be replaced";
 
-    private static string Summary(StackSteps steps) =>
-        $"Nothing was changed. Services: {steps.Services.Count(step => step.Before is null)} to create, "
-            + $"{steps.Services.Count(step => step.Before is not null && step.IsChange)} to change, "
-            + $"{steps.Removed.Length} to remove.";
+    private static string Summary(StackChanges changes) =>
+        $"Nothing was changed. Services: {changes.Services.Count(change => change.Current is null)} to create, "
+            + $"{changes.Services.Count(change => change.Current is not null && change.IsChange)} to change, "
+            + $"{changes.Removed.Length} to remove.";
 }

@@ -10,14 +10,14 @@ internal static class StackHistory
         "stack history", "List the stored deployments of a stack and the changes in each.", RunAsync)
     {
         Examples = ["swarmnet stack history shop", "swarmnet stack rollback --to 3 shop"],
-        OneName = StackNames.Kind,
+        NameArgument = StackNames.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
     /// <summary>Sends a request about the command's stack history, which versions before 0.4 lack.</summary>
-    public static async Task<T> ReadAsync<T>(Invocation run, Func<string, Task<T>> read)
+    public static async Task<T> ReadAsync<T>(Invocation cli, Func<string, Task<T>> read)
     {
-        var stack = StackNames.Check(run.Arguments[0]);
+        var stack = StackNames.Check(cli.Arguments[0]);
         if (stack == StackNames.Applied)
             throw CliException.Usage(
                 "applied objects have no stack history", null, "Use: swarmnet service history SERVICE");
@@ -29,15 +29,15 @@ internal static class StackHistory
         {
             throw new CliException(
                 ExitCode.Failed, "stack history and rollback are not available: the manager runs an older version",
-                $"at {run.Address}", "Upgrade all managers, or use: swarmnet service history SERVICE");
+                $"at {cli.Address}", "Upgrade all managers, or use: swarmnet service history SERVICE");
         }
     }
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        run, () => ReadAsync(run, stack => run.Api.ListStackRevisionsAsync(stack, ct)), StackHistoryClient.ToJson,
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli, () => ReadAsync(cli, stack => cli.Api.ListStackRevisionsAsync(stack, ct)), StackHistoryClient.ToJson,
         Write);
 
-    private static void Write(Invocation run, IReadOnlyList<StackRevisionDto> revisions)
+    private static void Write(Invocation cli, IReadOnlyList<StackRevisionDto> revisions)
     {
         var table = new TextTable();
         table.Add("REVISION", "MADE", "STATUS", "CHANGE");
@@ -50,11 +50,11 @@ internal static class StackHistory
                 lines.Add($"by {author}");
             table.Add(
                 Numbers.Text(revision.Number) + (revision.Current ? " *" : ""),
-                Ages.Ago(revision.CreatedAt, run.Now), revision.Status, lines[0]);
+                Ages.Ago(revision.CreatedAt, cli.Now), revision.Status, lines[0]);
             foreach (var line in lines.Skip(1))
                 table.Add("", "", "", line);
         }
-        table.WriteTo(run.Out);
+        table.WriteTo(cli.Out);
     }
 
     private static IEnumerable<string> Lines(StackChangeDto change)

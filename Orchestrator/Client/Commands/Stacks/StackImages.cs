@@ -22,25 +22,25 @@ internal static class StackImages
         ];
     }
 
-    public static async Task<ServiceStep> ResolveAsync(Invocation run, ServiceStep step, CancellationToken ct)
+    public static async Task<ServiceChange> ResolveAsync(Invocation cli, ServiceChange change, CancellationToken ct)
     {
-        var before = step.Before?.Spec.TaskTemplate;
-        var login = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
-        if (login.Auth == RegistryCredentials.None && before is not null)
+        var current = change.Current?.Spec.TaskTemplate;
+        var login = cli.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(cli, change.Desired, ct) : default;
+        if (login.Auth == RegistryCredentials.None && current is not null)
             login.Auth = null; // keep the stored credentials, which may still work
-        var resolveMode = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
-        await PinAsync(run, step.Wanted, before, resolveMode, login, ct);
-        foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? []) // sidecars and init containers
+        var resolveMode = cli.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
+        await PinAsync(cli, change.Desired, current, resolveMode, login, ct);
+        foreach (var container in change.Desired.TaskTemplate?.Pod?.Containers ?? []) // sidecars and init containers
         {
-            var old = before?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
+            var old = current?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
             var oldTask = old is null ? null : PodImages.AsService(old).TaskTemplate;
-            await PinAsync(run, PodImages.AsService(container), oldTask, resolveMode, login, ct);
+            await PinAsync(cli, PodImages.AsService(container), oldTask, resolveMode, login, ct);
         }
-        return step with { RegistryAuth = login.Auth };
+        return change with { RegistryAuth = login.Auth };
     }
 
     /// <summary>Pins one image. An unchanged tag keeps its stored digest and platforms unless it is resolved.</summary>
-    private static async Task PinAsync(Invocation run, ServiceSpecDto spec, TaskSpecDto? stored, string? resolveMode,
+    private static async Task PinAsync(Invocation cli, ServiceSpecDto spec, TaskSpecDto? stored, string? resolveMode,
         (string? Registry, string? Auth) login, CancellationToken ct)
     {
         var (image, old) = (spec.Container().Image, stored?.ContainerSpec?.Image);
@@ -53,28 +53,28 @@ internal static class StackImages
             spec.Placement().Platforms = platforms;
         if (isSameTag && resolveMode is ImageFlags.Changed or ImageFlags.Never)
             spec.Container().Image = old;
-        else if (resolveMode != ImageFlags.Never && await ImagePinning.CanResolveAsync(run, spec, ct))
-            await ImagePinning.PinAsync(run, spec, isExplicit: !isSameTag, auth, isSameTag ? old : null, ct);
+        else if (resolveMode != ImageFlags.Never && await ImagePinning.CanResolveAsync(cli, spec, ct))
+            await ImagePinning.PinAsync(cli, spec, isExplicit: !isSameTag, auth, isSameTag ? old : null, ct);
         if (declared is not null) // platforms in the file override the stored and the resolved ones
             spec.Placement().Platforms = declared;
     }
 
     /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>
     private static async Task<(string? Registry, string? Auth)> CredentialsAsync(
-        Invocation run, ServiceSpecDto spec, CancellationToken ct)
+        Invocation cli, ServiceSpecDto spec, CancellationToken ct)
     {
         var registries = spec.TaskTemplate.Containers().Select(container => ImagePinning.RegistryOf(container.Image))
             .OfType<string>().Distinct().ToList();
         var found = new List<(string Registry, string Auth)>();
         foreach (var registry in registries.Count > 1 ? registries : []) // a single registry needs no search
-            if (await new CredentialStore(run.Context).FindAsync(registry, ct) is { } credentials)
+            if (await new CredentialStore(cli.Context).FindAsync(registry, ct) is { } credentials)
                 found.Add((registry, credentials.ToHeader()));
         if (found.Count > 1)
-            run.Error.WriteLine($"Warning: service {spec.Name} gets the credentials for {found[0].Registry} only, not "
+            cli.Error.WriteLine($"Warning: service {spec.Name} gets the credentials for {found[0].Registry} only, not "
                 + $"those for {found[1].Registry}: a service stores the credentials of one registry");
         var image = spec.Container().Image;
         if (found.Count > 0)
             return found[0];
-        return (ImagePinning.RegistryOf(image), await ImagePinning.CredentialsAsync(run, image, ct));
+        return (ImagePinning.RegistryOf(image), await ImagePinning.CredentialsAsync(cli, image, ct));
     }
 }

@@ -16,10 +16,10 @@ internal static class StackListCommand
         Flags = [Flag.Quiet("Only print names"), Flag.Format()],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
         new ListView<IGrouping<string, ServiceDto>>(Columns, [.. Columns.Select(column => column.Field)])
-            .Write(run, await StackNames.ListAsync(run, ct), stack => stack.Key);
+            .Write(cli, await StackNames.ListAsync(cli, ct), stack => stack.Key);
         return ExitCode.Ok;
     }
 }

@@ -9,16 +9,16 @@ internal static class StackLogs
         new("stack logs", "Show the logs of all services of a stack, in chronological order.", RunAsync)
     {
         Examples = ["swarmnet stack logs --follow shop", "swarmnet stack logs --since 10m --grep error shop"],
-        OneName = StackNames.Kind,
+        NameArgument = StackNames.Kind,
         Flags = [.. LogView.Flags()],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var (stack, lines) = (run.Arguments[0], LogView.Selection(run));
-        var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+        var (stack, lines) = (cli.Arguments[0], LogView.Selection(cli));
+        var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
         if (services.Count == 0)
-            throw await StackNames.NoStackAsync(run, stack, ct);
-        return await LogView.ShowAsync(run, new LogTarget(LogScope.Stack, stack), lines, services, ct);
+            throw await StackNames.NoStackAsync(cli, stack, ct);
+        return await LogView.ShowAsync(cli, new LogTarget(LogScope.Stack, stack), lines, services, ct);
     }
 }

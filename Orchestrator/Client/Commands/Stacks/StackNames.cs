@@ -29,17 +29,17 @@ internal static class StackNames
         labels?.GetValueOrDefault(ManifestLabels.Origin);
 
     public static async Task<IReadOnlyList<IGrouping<string, ServiceDto>>> ListAsync(
-        Invocation run, CancellationToken ct)
+        Invocation cli, CancellationToken ct)
     {
-        var services = await run.Api.ListServicesAsync(
+        var services = await cli.Api.ListServicesAsync(
             FilterSyntax.ToJson([new("label", StackLabels.Namespace)]), withStatus: false, ct);
         return [.. services.GroupBy(service => Of(service) ?? "").OrderBy(stack => stack.Key, NaturalOrder.Instance)];
     }
 
     /// <returns>the error for a stack without objects</returns>
-    public static async Task<CliException> NoStackAsync(Invocation run, string stack, CancellationToken ct) => new(
+    public static async Task<CliException> NoStackAsync(Invocation cli, string stack, CancellationToken ct) => new(
         ExitCode.NotFound, $"nothing found in stack: {stack}", null,
-        Suggestions.DidYouMean(stack, (await ListAsync(run, ct)).Select(known => known.Key))
+        Suggestions.DidYouMean(stack, (await ListAsync(cli, ct)).Select(known => known.Key))
             ?? "List the stacks: swarmnet stack ls");
 
     /// <summary>The stack name prefixes the names of the stack's objects.</summary>

@@ -16,47 +16,47 @@ internal static class StackPaths
 {
     /// <summary>Rewrites the plan so that deployed project paths keep their source. On a remote client, new paths
     /// become volumes or uploads (secrets that hold the local files). The cluster is not changed.</summary>
-    public static async Task<StackPlan> KeepSourcesAsync(Invocation run, StackPlan plan, CancellationToken ct)
+    public static async Task<StackPlan> KeepSourcesAsync(Invocation cli, StackPlan plan, CancellationToken ct)
     {
         if (plan.ProjectPaths.IsEmpty)
             return plan;
-        var deployed = await DeployedPaths.ReadAsync(run, plan.Name, ct);
+        var deployed = await DeployedPaths.ReadAsync(cli, plan.Name, ct);
         var names = plan.Services.Select(service => service.Spec.Name).ToHashSet();
         var boundPaths = deployed.Bindings.Paths.Where(path => path.Confirmed && names.Contains(path.Service))
             .Concat(deployed.BindMounts(plan)).ToList();
         if (deployed.Bindings.AcceptsUploads)
-            plan = await ConvertToUploadsAsync(run, plan, deployed, boundPaths, ct);
-        return KeepBindSources(run, plan, boundPaths);
+            plan = await ConvertToUploadsAsync(cli, plan, deployed, boundPaths, ct);
+        return KeepBindSources(cli, plan, boundPaths);
     }
 
     private static async Task<StackPlan> ConvertToUploadsAsync(
-        Invocation run, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> boundPaths, CancellationToken ct)
+        Invocation cli, StackPlan plan, DeployedPaths deployed, List<BoundPathDto> boundPaths, CancellationToken ct)
     {
-        plan = MovedPaths.KeepOldPaths(run, plan, deployed);
-        var uses = await PathSelection.ChooseAsync(run, plan, deployed, boundPaths, ct);
-        var uploads = new PathUploads(run, plan, deployed, uses).Prepare();
+        plan = MovedPaths.KeepOldPaths(cli, plan, deployed);
+        var uses = await PathSelection.ChooseAsync(cli, plan, deployed, boundPaths, ct);
+        var uploads = new PathUploads(cli, plan, deployed, uses).Prepare();
         // A path that is too large or unreadable for an upload stays a bind mount if a node has a copy.
-        var synced = await SyncedPaths.FindAsync(run, deployed, uses, [.. uploads.Rejected], ct);
+        var synced = await SyncedPaths.FindAsync(cli, deployed, uses, [.. uploads.Rejected], ct);
         if (synced.Count > 0)
-            uploads = new PathUploads(run, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
-        return await UploadModes.ReuseAsync(run, uploads.Apply(), uploads.Trees, ct);
+            uploads = new PathUploads(cli, plan, deployed, uses.FindAll(use => !synced.Contains(use))).Prepare();
+        return await UploadModes.ReuseAsync(cli, uploads.Apply(), uploads.Trees, ct);
     }
 
     /// <summary>Checks the uploads after convergence, because only a volume's node knows whether it has data.</summary>
     /// <exception cref="CliException">a volume that this command populates lacks the uploaded files</exception>
-    public static async Task VerifyUploadsAsync(Invocation run, StackSteps steps, CancellationToken ct)
+    public static async Task VerifyUploadsAsync(Invocation cli, StackChanges changes, CancellationToken ct)
     {
         List<string> failures = [];
-        foreach (var step in steps.Services.Where(step => step.Wanted.TaskTemplate.Containers().Any(MountsUpload)))
+        foreach (var change in changes.Services.Where(change => change.Desired.TaskTemplate.Containers().Any(MountsUpload)))
         {
-            var tasks = await run.Api.ListTasksAsync([new("service", step.Name), new("desired-state", "running")], ct);
+            var tasks = await cli.Api.ListTasksAsync([new("service", change.Name), new("desired-state", "running")], ct);
             var notices = tasks.Select(task => task.Status)
                 .Where(status => status.UploadsNotApplied ?? LegacyErrors.HasUnappliedUploads(status))
-                .Select(status => $"{step.Name}: {status.Notice}").Distinct().ToList();
-            if (step.Wanted.Mounts().Any(mount => steps.PopulatedVolumes.Contains(mount.Source ?? "")))
+                .Select(status => $"{change.Name}: {status.Notice}").Distinct().ToList();
+            if (change.Desired.Mounts().Any(mount => changes.PopulatedVolumes.Contains(mount.Source ?? "")))
                 failures.AddRange(notices);
             else
-                ServiceUpdateCalls.Warn(run, notices);
+                ServiceUpdateCalls.Warn(cli, notices);
         }
         if (failures.Count > 0)
             throw new CliException(
@@ -68,7 +68,7 @@ internal static class StackPaths
     }
 
     /// <summary>Keeps the deployed sources: in another checkout, <c>./data</c> is a folder without the data.</summary>
-    private static StackPlan KeepBindSources(Invocation run, StackPlan plan, List<BoundPathDto> bound)
+    private static StackPlan KeepBindSources(Invocation cli, StackPlan plan, List<BoundPathDto> bound)
     {
         var specs = plan.Services.Select(service => service.Spec)
             .Where(spec => !ServiceOptions.VolumeFailover.Read(spec.Labels)).ToList();
@@ -80,14 +80,14 @@ internal static class StackPaths
             var oldSource = SourceOf(name, old.Name, old.Source);
             if (oldSource == Normalize(source))
                 continue;
-            if (IsMovedLocally(run, plan.Folder, old, name, source))
+            if (IsMovedLocally(cli, plan.Folder, old, name, source))
             {
                 if (old.Writable && old.Name == name)
-                    run.Error.WriteLine($"Warning: {name} is now {source}. The data in {oldSource} is not copied.");
+                    cli.Error.WriteLine($"Warning: {name} is now {source}. The data in {oldSource} is not copied.");
                 continue;
             }
             var node = old.Node.Length == 0 ? "its node" : $"node {old.Node}";
-            run.Error.WriteLine($"Warning: {name} stays at {oldSource} on {node}. To use {source} instead, "
+            cli.Error.WriteLine($"Warning: {name} stays at {oldSource} on {node}. To use {source} instead, "
                 + "copy the data there and deploy on that node.");
             foreach (var mount in services.SelectMany(spec => spec.Mounts()).Where(mount => mount.Source == source))
                 mount.Source = oldSource;
@@ -101,56 +101,56 @@ internal static class StackPaths
     }
 
     /// <summary>Whether the CLI runs on the path's node, and the old source is gone or the new one has data.</summary>
-    private static bool IsMovedLocally(Invocation run, string folder, BoundPathDto old, string name, string source)
+    private static bool IsMovedLocally(Invocation cli, string folder, BoundPathDto old, string name, string source)
     {
-        var isMissing = old.Local && !run.Context.PathExists(old.Source);
-        var isOnThisHost = (old.Local || old.Node.Length == 0) && IsLocal(run, folder);
-        return isOnThisHost && (isMissing || HasData(run, source) || HasData(run, SourceOf(old.Name, name, source)));
+        var isMissing = old.Local && !cli.Context.PathExists(old.Source);
+        var isOnThisHost = (old.Local || old.Node.Length == 0) && IsLocal(cli, folder);
+        return isOnThisHost && (isMissing || HasData(cli, source) || HasData(cli, SourceOf(old.Name, name, source)));
     }
 
     /// <returns>null if there is nothing to bind</returns>
-    public static PathBindRequestDto? BindRequest(Invocation run, StackSteps steps)
+    public static PathBindRequestDto? BindRequest(Invocation cli, StackChanges changes)
     {
-        var paths = steps.ProjectPaths.RemoveRange(steps.ProjectPaths.Keys.Where(run.Context.IsOnSharedFileSystem));
-        if (paths.IsEmpty && steps.AbsolutePaths.Count == 0)
+        var paths = changes.ProjectPaths.RemoveRange(changes.ProjectPaths.Keys.Where(cli.Context.IsOnSharedFileSystem));
+        if (paths.IsEmpty && changes.AbsolutePaths.Count == 0)
             return null;
         return new PathBindRequestDto
         {
-            Services = [.. steps.Services.Select(step => step.Wanted)],
+            Services = [.. changes.Services.Select(change => change.Desired)],
             Paths = paths,
-            AbsolutePaths = steps.AbsolutePaths.Count == 0 ? null : steps.AbsolutePaths,
-            Local = IsLocal(run, steps.Folder),
-            Hostname = run.Context.SshDestination().Split('@')[^1],
+            AbsolutePaths = changes.AbsolutePaths.Count == 0 ? null : changes.AbsolutePaths,
+            Local = IsLocal(cli, changes.Folder),
+            Hostname = cli.Context.SshDestination().Split('@')[^1],
         };
     }
 
     /// <summary>Records the node of each path, and warns about paths that use another host's files.</summary>
-    /// <returns>those of <see cref="StackSteps.NewFolders"/> that belong on this host</returns>
+    /// <returns>those of <see cref="StackChanges.NewFolders"/> that belong on this host</returns>
     public static async Task<ImmutableArray<string>> BindAsync(
-        Invocation run, StackSteps steps, Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
+        Invocation cli, StackChanges changes, Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
     {
-        if (BindRequest(run, steps) is not { Paths: { } paths } request)
-            return steps.NewFolders;
-        if (!steps.Services.Any(step => step.IsChange))
+        if (BindRequest(cli, changes) is not { Paths: { } paths } request)
+            return changes.NewFolders;
+        if (!changes.Services.Any(change => change.IsChange))
         {
-            if (run.Address.SocketPath is null)
-                run.Error.WriteLine("Warning: local changes to these paths are not deployed, because tasks mount them "
+            if (cli.Address.SocketPath is null)
+                cli.Error.WriteLine("Warning: local changes to these paths are not deployed, because tasks mount them "
                     + $"from their nodes: {string.Join(", ", paths.Values)}");
-            return steps.NewFolders;
+            return changes.NewFolders;
         }
-        if (await TryBindAsync(run, steps, request, bind) is not { } bound)
-            return steps.NewFolders;
+        if (await TryBindAsync(cli, changes, request, bind) is not { } bound)
+            return changes.NewFolders;
         var remoteSources = paths.Keys.Select(Normalize).ToHashSet();
         remoteSources.ExceptWith(bound.Paths.Where(path => request.Local && path.Local).Select(path => path.Source));
         var elsewhere = bound.Paths.Where(path => remoteSources.Contains(path.Source)).ToList();
-        Report(run, steps, bound, elsewhere);
-        return steps.NewFolders.RemoveAll(
+        Report(cli, changes, bound, elsewhere);
+        return changes.NewFolders.RemoveAll(
             folder => elsewhere.Exists(path => !path.Local && path.Source == Normalize(folder)));
     }
 
     /// <returns>null if binding is forbidden, or a manager is older than version 0.4</returns>
     private static async Task<BoundPathsDto?> TryBindAsync(
-        Invocation run, StackSteps steps, PathBindRequestDto request,
+        Invocation cli, StackChanges changes, PathBindRequestDto request,
         Func<PathBindRequestDto, Task<BoundPathsDto>> bind)
     {
         try
@@ -159,22 +159,22 @@ internal static class StackPaths
         }
         catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
         {
-            var first = request.Paths!.Keys.Concat(steps.AbsolutePaths.Keys).First();
-            run.Error.WriteLine($"Warning: {first} is not bound to a node, so a task may start on a node "
+            var first = request.Paths!.Keys.Concat(changes.AbsolutePaths.Keys).First();
+            cli.Error.WriteLine($"Warning: {first} is not bound to a node, so a task may start on a node "
                 + $"without its data: {(e.Status == 403 ? e.Message : "a manager runs an older version")}. "
                 + "Use a placement constraint.");
             return null;
         }
     }
 
-    private static void Report(Invocation run, StackSteps steps, BoundPathsDto bound, List<BoundPathDto> elsewhere)
+    private static void Report(Invocation cli, StackChanges changes, BoundPathsDto bound, List<BoundPathDto> elsewhere)
     {
-        ServiceUpdateCalls.Warn(run, bound.Warnings);
-        foreach (var path in bound.Paths.Where(path => path.Writable && steps.AbsolutePaths.ContainsKey(path.Source)))
-            run.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
+        ServiceUpdateCalls.Warn(cli, bound.Warnings);
+        foreach (var path in bound.Paths.Where(path => path.Writable && changes.AbsolutePaths.ContainsKey(path.Source)))
+            cli.Error.WriteLine($"Service {path.Service} writes to {path.Source}, so it stays on "
                 + (path.Confirmed ? $"node {path.Node}." : "the node where it first runs."));
         foreach (var node in elsewhere.DistinctBy(path => (path.Node, path.Source)).GroupBy(path => path.Node))
-            run.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
+            cli.Error.WriteLine($"Warning: these bind mounts use the files on node {node.Key}, and nothing is copied "
                 + $"from this host: {string.Join(", ", node.Select(path => path.Source))}");
     }
 
@@ -196,13 +196,13 @@ internal static class StackPaths
         Normalize(Path.Join(otherSource, Path.GetRelativePath(Normalize(otherName), Normalize(name))));
 
     /// <summary>Placeholder files, which only keep an empty folder in version control, do not count as data.</summary>
-    private static bool HasData(Invocation run, string path)
+    private static bool HasData(Invocation cli, string path)
     {
         try
         {
-            return run.Context.ListFolder(path) is { } names
+            return cli.Context.ListFolder(path) is { } names
                 ? !names.All(LocalTree.IsPlaceholder)
-                : run.Context.PathExists(path);
+                : cli.Context.PathExists(path);
         }
         catch (Exception e) when (e is UnauthorizedAccessException or IOException)
         {
@@ -211,8 +211,8 @@ internal static class StackPaths
     }
 
     /// <summary>Whether the CLI runs on the daemon's host. The web UI uses the socket too, but sees no files.</summary>
-    private static bool IsLocal(Invocation run, string folder) =>
-        run.Address.SocketPath is not null && run.Context.PathExists(folder);
+    private static bool IsLocal(Invocation cli, string folder) =>
+        cli.Address.SocketPath is not null && cli.Context.PathExists(folder);
 
     private static string Normalize(string source) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(source, "/"));
 }

@@ -10,54 +10,54 @@ namespace Orchestrator.Client.Commands.Stacks;
 internal static class StackPreview
 {
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
-    public static async Task<NamespaceStep> CreateAsync(
-        Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
+    public static async Task<NamespaceDeploy> CreateAsync(
+        Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
-        plan = await LegacyHostAccess.OmitAsync(run, plan, ct);
-        plan = await StackPaths.KeepSourcesAsync(run, plan, ct);
-        var state = await StackState.ReadAsync(run, plan, prunes, ct);
-        plan = await LegacyAliases.OmitAsync(run, plan, state, ct);
-        var steps = StackSteps.Diff(plan, state, prunes);
-        ServiceUpdateCalls.Warn(run, RenamedData.Check(plan, state, steps));
+        plan = await LegacyHostAccess.OmitAsync(cli, plan, ct);
+        plan = await StackPaths.KeepSourcesAsync(cli, plan, ct);
+        var state = await StackState.ReadAsync(cli, plan, prunes, ct);
+        plan = await LegacyAliases.OmitAsync(cli, plan, state, ct);
+        var changes = StackChanges.Diff(plan, state, prunes);
+        ServiceUpdateCalls.Warn(cli, RenamedData.Check(plan, state, changes));
         var disabled = state.Services.Select(item => item.Spec.Name!).Where(plan.DisabledServices.Contains);
         foreach (var kept in prunes ? disabled : [])
-            run.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
+            cli.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
                 + $"enabled. To remove it, run: swarmnet service rm {kept}");
-        steps = steps with { AbsolutePaths = await AbsolutePaths.FindAsync(run, steps, ct) };
-        await OneShotRetries.AddAsync(run, steps, ct);
-        return new(run, plan, await CheckAsync(run, plan, state, steps, ct));
+        changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(cli, changes, ct) };
+        await OneShotRetries.AddAsync(cli, changes, ct);
+        return new(cli, plan, await CheckAsync(cli, plan, state, changes, ct));
     }
 
     /// <returns>the steps with their images resolved</returns>
     /// <inheritdoc cref="CreateAsync"/>
-    public static async Task<StackSteps> CheckAsync(
-        Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
+    public static async Task<StackChanges> CheckAsync(
+        Invocation cli, StackPlan plan, StackState state, StackChanges changes, CancellationToken ct)
     {
-        var conflicts = StackConflicts.Of(plan, state, steps)
-            .ToLookup(problem => problem.IsError, problem => problem with { Text = run.Hints.Apply(problem.Text) });
-        ComposeFiles.Warn(run, conflicts[false]);
+        var conflicts = StackConflicts.Of(plan, state, changes)
+            .ToLookup(problem => problem.IsError, problem => problem with { Text = cli.Hints.Apply(problem.Text) });
+        ComposeFiles.Warn(cli, conflicts[false]);
         if (conflicts[true].Any())
             throw ComposeFiles.ErrorOf(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
-        await BackupConflicts.CheckAsync(run, plan, state, steps, ct);
+        await BackupConflicts.CheckAsync(cli, plan, state, changes, ct);
         // Versions before 0.4 ignore the label.
         if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
-            && await run.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
-            run.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
+            && await cli.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
+            cli.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
-        return await MapServicesAsync(plan, steps, step => StackImages.ResolveAsync(run, step, ct));
+        return await MapServicesAsync(plan, changes, change => StackImages.ResolveAsync(cli, change, ct));
     }
 
     /// <exception cref="CliException">lists the errors of all services</exception>
-    public static async Task<StackSteps> MapServicesAsync(
-        StackPlan plan, StackSteps steps, Func<ServiceStep, Task<ServiceStep>> map)
+    public static async Task<StackChanges> MapServicesAsync(
+        StackPlan plan, StackChanges changes, Func<ServiceChange, Task<ServiceChange>> map)
     {
-        var services = ImmutableArray.CreateBuilder<ServiceStep>(steps.Services.Length);
+        var services = ImmutableArray.CreateBuilder<ServiceChange>(changes.Services.Length);
         var errors = new List<ComposeProblem>();
         var exitCode = ExitCode.Ok;
-        foreach (var (planned, step) in plan.Services.Zip(steps.Services))
+        foreach (var (planned, change) in plan.Services.Zip(changes.Services))
             try
             {
-                services.Add(await map(step));
+                services.Add(await map(change));
             }
             catch (CliException e) when (e.ExitCode is ExitCode.Failed or ExitCode.NotFound or ExitCode.Conflict)
             {
@@ -66,6 +66,6 @@ internal static class StackPreview
             }
         return errors.Count > 0
             ? throw ComposeFiles.ErrorOf(exitCode, errors, plan.IsFromManifests)
-            : steps with { Services = services.ToImmutable() };
+            : changes with { Services = services.ToImmutable() };
     }
 }

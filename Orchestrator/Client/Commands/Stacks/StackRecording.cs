@@ -7,17 +7,17 @@ internal static class StackRecording
 {
     /// <summary>Call it after validation, before the first change in the namespace.</summary>
     public static Task BeginAsync(
-        Invocation run, string stack, IEnumerable<string> otherNamespaces, CancellationToken ct) =>
-        SendAsync(run, stack, () => run.Api.BeginStackRevisionAsync(stack, rollbackTo: 0, otherNamespaces, ct));
+        Invocation cli, string stack, IEnumerable<string> otherNamespaces, CancellationToken ct) =>
+        SendAsync(cli, stack, () => cli.Api.BeginStackRevisionAsync(stack, rollbackTo: 0, otherNamespaces, ct));
 
     /// <summary>Call this even if nothing changed: an interrupted deployment may have missed only this step.</summary>
-    public static Task FinishAsync(Invocation run, string stack, CancellationToken ct) =>
-        SendAsync(run, stack, () => run.Api.FinishStackRevisionAsync(stack, rollbackTo: 0, ct));
+    public static Task FinishAsync(Invocation cli, string stack, CancellationToken ct) =>
+        SendAsync(cli, stack, () => cli.Api.FinishStackRevisionAsync(stack, rollbackTo: 0, ct));
 
-    public static Task RemoveAsync(Invocation run, string stack, CancellationToken ct) =>
-        SendAsync(run, stack, () => run.Api.RemoveStackRevisionsAsync(stack, ct));
+    public static Task RemoveAsync(Invocation cli, string stack, CancellationToken ct) =>
+        SendAsync(cli, stack, () => cli.Api.RemoveStackRevisionsAsync(stack, ct));
 
-    private static async Task SendAsync(Invocation run, string stack, Func<Task> send)
+    private static async Task SendAsync(Invocation cli, string stack, Func<Task> send)
     {
         if (stack == StackNames.Applied) // the stack of "swarmnet apply" has no history
             return;
@@ -31,7 +31,7 @@ internal static class StackRecording
         }
         catch (CliException e) when (e.Status is >= 400 and < 500)
         {
-            run.Error.WriteLine($"Warning: the history of stack {stack} was not updated: {e.Message}");
+            cli.Error.WriteLine($"Warning: the history of stack {stack} was not updated: {e.Message}");
         }
     }
 }

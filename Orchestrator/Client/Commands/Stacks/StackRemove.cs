@@ -25,33 +25,33 @@ internal static class StackRemove
         Flags = [Flag.Switch("--detach", "Do not wait until the last task has stopped", "-d")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock)
+        using var api = new ApiClient(cli.Address, cli.Context.Clock)
         {
-            Timeout = CommonNetworks.RemovalTimeout, OnWarning = run.WarnOnce,
+            Timeout = NamespaceNetworks.RemovalTimeout, OnWarning = cli.WarnOnce,
         };
-        return await BatchRun.EachAsync(run, stack => RemoveStackAsync(run, api, stack, ct));
+        return await BatchRun.EachAsync(cli, stack => RemoveStackAsync(cli, api, stack, ct));
     }
 
-    private static async Task RemoveStackAsync(Invocation run, ApiClient api, string stack, CancellationToken ct)
+    private static async Task RemoveStackAsync(Invocation cli, ApiClient api, string stack, CancellationToken ct)
     {
-        var items = await ListInRemovalOrderAsync(run, stack, ct);
+        var items = await ListInRemovalOrderAsync(cli, stack, ct);
         if (items.Count == 0)
-            run.Error.WriteLine($"Nothing found in stack: {stack}");
-        var waits = !run.IsOn("--detach");
+            cli.Error.WriteLine($"Nothing found in stack: {stack}");
+        var waits = !cli.IsOn("--detach");
         var waitsForServices = waits && items.Any(item => item.Kind == "service");
         var failures = new List<CliException>();
         foreach (var item in items)
         {
-            run.Out.WriteLine($"Removing {item.Kind} {item.Name}");
-            await run.Out.FlushAsync(ct);
+            cli.Out.WriteLine($"Removing {item.Kind} {item.Name}");
+            await cli.Out.FlushAsync(ct);
             var failure = await TryRemoveAsync(api, item);
             // Services stop in order, which can take longer than the removal of a network waits for their tasks.
             var mayRetry = item.Kind == "network" && waitsForServices && failures.Count == 0;
             if (failure is not null && mayRetry)
             {
-                await WaitForTasksAsync(run, stack, ct);
+                await WaitForTasksAsync(cli, stack, ct);
                 failure = await TryRemoveAsync(api, item);
             }
             if (failure is not null)
@@ -61,25 +61,25 @@ internal static class StackRemove
             throw new CliException(
                 failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
                 string.Join('\n', failures.Select(failure => failure.Message)));
-        await StackRecording.RemoveAsync(run, stack, ct);
+        await StackRecording.RemoveAsync(cli, stack, ct);
         if (items.Any(item => StackNames.OriginOf(item.Labels) is not null))
-            await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
+            await NamespaceNetworks.RemoveUnusedAsync(cli, cli.Out, ct);
         if (items.Count > 0 && waits)
-            await WaitForTasksAsync(run, stack, ct);
+            await WaitForTasksAsync(cli, stack, ct);
     }
 
     private static async Task<IReadOnlyList<StackItem>> ListInRemovalOrderAsync(
-        Invocation run, string stack, CancellationToken ct)
+        Invocation cli, string stack, CancellationToken ct)
     {
         var filter = StackNames.FilterJson(stack);
-        var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);
-        await ValidateAsync(run, stack, services, ct);
-        var secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, filter, ct);
-        var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
-        var networks = await run.Api.ListNetworksAsync(filter, ct);
-        var names = await StackState.TryListNamesAsync(run, filter, ct);
-        var policies = (await run.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
-        ServiceUpdateCalls.Warn(run, [.. policies.Select(BackupConflicts.RemovalWarning)]);
+        var services = await cli.Api.ListServicesAsync(filter, withStatus: false, ct);
+        await ValidateAsync(cli, stack, services, ct);
+        var secrets = await cli.Api.ListFilesAsync(SecretOrConfigClient.Secret, filter, ct);
+        var configs = await cli.Api.ListFilesAsync(SecretOrConfigClient.Config, filter, ct);
+        var networks = await cli.Api.ListNetworksAsync(filter, ct);
+        var names = await StackState.TryListNamesAsync(cli, filter, ct);
+        var policies = (await cli.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
+        ServiceUpdateCalls.Warn(cli, [.. policies.Select(BackupConflicts.RemovalWarning)]);
         return
         [
             .. policies.Select(obj => new StackItem(
@@ -88,8 +88,8 @@ internal static class StackRemove
                 "service", obj.Spec.Name ?? obj.Id, obj.Spec.Labels, api => api.RemoveServiceAsync(obj.Id, ct)))),
             .. Sorted(names.Select(obj => new StackItem(
                 "service name", obj.Spec.Name!, obj.Spec.Labels, api => api.RemoveServiceNameAsync(obj.Id, ct)))),
-            .. Sorted(secrets.Select(obj => OfFile(TaskFileClient.Secret, obj))),
-            .. Sorted(configs.Select(obj => OfFile(TaskFileClient.Config, obj))),
+            .. Sorted(secrets.Select(obj => OfFile(SecretOrConfigClient.Secret, obj))),
+            .. Sorted(configs.Select(obj => OfFile(SecretOrConfigClient.Config, obj))),
             .. Sorted(networks.Select(obj => new StackItem(
                 "network", obj.Name, obj.Labels, api => api.RemoveNetworkAsync(obj.Id, ct)))),
         ];
@@ -100,15 +100,15 @@ internal static class StackRemove
 
     /// <summary>Fails before any removal if the managers must keep one service, as during a restore.</summary>
     private static async Task ValidateAsync(
-        Invocation run, string stack, IEnumerable<ServiceDto> services, CancellationToken ct)
+        Invocation cli, string stack, IEnumerable<ServiceDto> services, CancellationToken ct)
     {
         var requests = services.Select(service =>
-            new StackRequest(run, "remove service", service.Id, token => run.Api.RemoveServiceAsync(service.Id, token))
+            new StackRequest(cli, "remove service", service.Id, token => cli.Api.RemoveServiceAsync(service.Id, token))
             {
                 Subject = $"removing service {service.Spec.Name}", Phase = DeploymentPhases.Prune,
                 Tolerates = error => error.Code != ErrorCodes.InUse,
             });
-        await DeploymentBatch.PostAsync(run, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
+        await DeploymentBatch.PostAsync(cli, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
     }
 
     private static IOrderedEnumerable<StackItem> Sorted(IEnumerable<StackItem> items) =>
@@ -133,20 +133,20 @@ internal static class StackRemove
     }
 
     /// <summary>Waits for the tasks to stop, except those on down nodes, which cannot report it.</summary>
-    private static async Task WaitForTasksAsync(Invocation run, string stack, CancellationToken ct)
+    private static async Task WaitForTasksAsync(Invocation cli, string stack, CancellationToken ct)
     {
-        var printer = ProgressPrinter.For(run.Context);
-        await new Poller(run.Context.Clock, PollInterval, printer.Note).UntilAsync(async () =>
+        var printer = ProgressPrinter.For(cli.Context);
+        await new Poller(cli.Context.Clock, PollInterval, printer.Note).UntilAsync(async () =>
         {
-            var tasks = await run.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
+            var tasks = await cli.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
             if (tasks.Count == 0)
                 return true;
-            var downNodes = (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
+            var downNodes = (await cli.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
                 .Select(node => node.Id).ToHashSet(StringComparer.Ordinal);
             var stopping = tasks.Count(task => !downNodes.Contains(task.NodeId ?? ""));
             if (stopping == 0)
             {
-                run.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still be running on "
+                cli.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still be running on "
                     + "unreachable nodes. The nodes stop their tasks when they reconnect.");
                 return true;
             }

@@ -3,11 +3,11 @@ using Orchestrator.Client.Stacks;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>One API request of a stack deployment, such as the creation of a secret or a service update.</summary>
-/// <param name="run">scoped to the request's namespace</param>
+/// <param name="cli">scoped to the request's namespace</param>
 /// <param name="send">sends the request alone, for a <see cref="StepwiseDeployment"/></param>
-internal sealed class StackRequest(Invocation run, string action, string name, Func<CancellationToken, Task> send)
+internal sealed class StackRequest(Invocation cli, string action, string name, Func<CancellationToken, Task> send)
 {
-    public Invocation Run => run;
+    public Invocation Cli => cli;
 
     /// <inheritdoc cref="DeploymentRequestDto.Action"/>
     public string Action => action;

@@ -11,13 +11,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Turns the changes of one namespace (<see cref="StackSteps"/>) into API requests, in this order: networks, secrets
+/// Turns the changes of one namespace (<see cref="StackChanges"/>) into API requests, in this order: networks, secrets
 /// and configs, services, backup policies, removals. A "service name" is an object like a Kubernetes Service. The
 /// requests are either submitted to a manager together, or sent one by one with their <c>SendAsync</c> functions.
 /// </summary>
 internal sealed class StackRequests
 {
-    private readonly NamespaceStep _ns;
+    private readonly NamespaceDeploy _ns;
     private readonly FileRequests _secrets;
     private readonly FileRequests _configs;
     private readonly List<StackRequest> _all = [];
@@ -25,16 +25,16 @@ internal sealed class StackRequests
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
     private bool _arePathsPrepared;
 
-    public StackRequests(NamespaceStep ns)
+    public StackRequests(NamespaceDeploy ns)
     {
         _ns = ns;
-        _secrets = new FileRequests(ns, TaskFileClient.Secret, Steps.Secrets);
-        _configs = new FileRequests(ns, TaskFileClient.Config, Steps.Configs);
+        _secrets = new FileRequests(ns, SecretOrConfigClient.Secret, Changes.Secrets);
+        _configs = new FileRequests(ns, SecretOrConfigClient.Config, Changes.Configs);
         Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
-        var namesByIsNew = Steps.Names.Zip(ns.Plan.ServiceNames).Where(pair => pair.First.IsChange)
-            .ToLookup(pair => pair.First.Before is null);
-        var replaced = Steps.ReplacedWriters(); // removed early, because another service takes over their data
-        Add(Steps.Networks.Select(CreateNetwork));
+        var namesByIsNew = Changes.Names.Zip(ns.Plan.ServiceNames).Where(pair => pair.First.IsChange)
+            .ToLookup(pair => pair.First.Current is null);
+        var replaced = Changes.ReplacedWriters(); // removed early, because another service takes over their data
+        Add(Changes.Networks.Select(CreateNetwork));
         // Create service names early: version 0.3 has no dry run for them, and a rejection must leave tasks unchanged.
         Add(namesByIsNew[true].Select(pair => WriteServiceName(pair.First, pair.Second.Location)));
         Add(_secrets.Writes(ns.Plan.Secrets));
@@ -47,10 +47,10 @@ internal sealed class StackRequests
         var backups = new BackupPolicyRequests(ns);
         Add(backups.Writes([.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
         Add(backups.Removals());
-        Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
-        Add(Steps.RemovedNames.Select(RemoveServiceName));
-        Add(Steps.RemovedSecrets.Select(_secrets.Removal));
-        Add(Steps.RemovedConfigs.Select(_configs.Removal));
+        Add(Changes.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
+        Add(Changes.RemovedNames.Select(RemoveServiceName));
+        Add(Changes.RemovedSecrets.Select(_secrets.Removal));
+        Add(Changes.RemovedConfigs.Select(_configs.Removal));
     }
 
     /// <summary>Creates the namespace or sets its quota; null if neither is needed.</summary>
@@ -59,18 +59,18 @@ internal sealed class StackRequests
     /// <summary>The requests inside the namespace, in the preferred order.</summary>
     public IReadOnlyList<StackRequest> All => _all;
 
-    private Invocation Run => _ns.Run;
+    private Invocation Cli => _ns.Cli;
 
-    private StackSteps Steps => _ns.Steps;
+    private StackChanges Changes => _ns.Changes;
 
     /// <summary>Copies the results of the manager's dry run into the steps.</summary>
-    public void ApplyResults() => _ns.Steps = Steps with
+    public void ApplyResults() => _ns.Changes = Changes with
     {
         Services =
         [
-            .. Steps.Services.Zip(_services.Select(request => request.Result!), (step, result) => step with
+            .. Changes.Services.Zip(_services.Select(request => request.Result!), (change, result) => change with
             {
-                Change = result.Change, Placement = result.Placement, Warnings = result.Warnings ?? [],
+                Diff = result.Change, Placement = result.Placement, Warnings = result.Warnings ?? [],
             }),
         ],
     };
@@ -81,7 +81,7 @@ internal sealed class StackRequests
     {
         var bind = _all.Find(request => request.Body is PathBindRequestDto);
         await PreparePathsAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(bind!).Paths!), ct);
-        return Steps.Services.Any(step => step.IsChange) ? _all : _all.Where(request => request != bind);
+        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(request => request != bind);
     }
 
     /// <summary>The requests will be sent one by one instead, so the bind mounts must be prepared again.</summary>
@@ -101,12 +101,12 @@ internal sealed class StackRequests
     /// <summary>Two services cannot swap domains directly, so one first parks its routes on an unused path.</summary>
     private void AddServices()
     {
-        var parked = DomainSwaps.Park([.. Steps.Services.Select(
-            step => new DomainSwaps.Update(step.Name, step.Before?.Spec.Labels, step.Wanted.Labels))]);
+        var parked = DomainSwaps.Park([.. Changes.Services.Select(
+            change => new DomainSwaps.Update(change.Name, change.Current?.Spec.Labels, change.Desired.Labels))]);
         foreach (var (index, planned) in _ns.Plan.Services.Index())
         {
-            if (parked.TryGetValue(Steps.Services[index].Name, out var domains))
-                Add([ParkDomains(Steps.Services[index].Before!, domains)]);
+            if (parked.TryGetValue(Changes.Services[index].Name, out var domains))
+                Add([ParkDomains(Changes.Services[index].Current!, domains)]);
             _services.Add(WriteService(planned, index));
             Add([_services[index]]);
         }
@@ -117,9 +117,9 @@ internal sealed class StackRequests
 
     private StackRequest WriteNamespace()
     {
-        var run = _ns.ExistingRun;
+        var cli = _ns.ExistingCli;
         var body = new NamespaceDto { Name = _ns.Name, Quota = _ns.Quota ?? new QuotaDto() };
-        return new(run, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
+        return new(cli, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
         {
             Subject = $"namespace {body.Name}", Body = body,
             OutputLines = [$"{(_ns.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
@@ -129,26 +129,26 @@ internal sealed class StackRequests
         };
 
         Task SendAsync(CancellationToken ct) =>
-            _ns.IsNew ? run.Api.CreateNamespaceAsync(body, ct) : run.Api.UpdateNamespaceAsync(body, ct);
+            _ns.IsNew ? cli.Api.CreateNamespaceAsync(body, ct) : cli.Api.UpdateNamespaceAsync(body, ct);
     }
 
     private StackRequest CreateNetwork(NetworkCreateDto network)
     {
-        return new(Run, "create network", network.Name!, SendAsync)
+        return new(Cli, "create network", network.Name!, SendAsync)
         {
             Subject = $"network {network.Name}", Body = network, OutputLines = [$"Creating network {network.Name}"],
             Location = _ns.Plan.Networks.First(planned => planned.Name == network.Name).Location,
-            Tolerates = CommonNetworks.IsMarked(network.Labels) ? IsCreatedConcurrently : null,
+            Tolerates = NamespaceNetworks.HasLabel(network.Labels) ? IsCreatedConcurrently : null,
         };
 
-        bool IsCreatedConcurrently(CliException e) => e.Status == 409 && CommonNetworks.IsMarked(network.Labels);
+        bool IsCreatedConcurrently(CliException e) => e.Status == 409 && NamespaceNetworks.HasLabel(network.Labels);
 
         async Task SendAsync(CancellationToken ct)
         {
             try
             {
-                if ((await Run.Api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
-                    ServiceUpdateCalls.Warn(Run, [warning]);
+                if ((await Cli.Api.CreateNetworkAsync(network, ct)).Warning is { Length: > 0 } warning)
+                    ServiceUpdateCalls.Warn(Cli, [warning]);
             }
             catch (CliException e) when (IsCreatedConcurrently(e))
             {
@@ -157,26 +157,26 @@ internal sealed class StackRequests
         }
     }
 
-    private StackRequest WriteServiceName(ServiceNameStep step, SourceLocation location)
+    private StackRequest WriteServiceName(ServiceNameChange change, SourceLocation location)
     {
-        var (wanted, before) = step;
-        return new(Run, before is null ? "create service-name" : "update service-name", wanted.Name!, SendAsync)
+        var (desired, current) = change;
+        return new(Cli, current is null ? "create service-name" : "update service-name", desired.Name!, SendAsync)
         {
-            Subject = $"service name {wanted.Name}", Body = wanted, Location = location,
-            Prerequisites = [.. EarlierRequests("create network", [wanted.Network])],
-            OutputLines = [$"{(before is null ? "Creating" : "Updating")} service name {wanted.Name}"],
+            Subject = $"service name {desired.Name}", Body = desired, Location = location,
+            Prerequisites = [.. EarlierRequests("create network", [desired.Network])],
+            OutputLines = [$"{(current is null ? "Creating" : "Updating")} service name {desired.Name}"],
         };
 
-        Task SendAsync(CancellationToken ct) => before is null
-            ? Run.Api.CreateServiceNameAsync(wanted, ct)
-            : Run.Api.UpdateServiceNameAsync(before, wanted, ct);
+        Task SendAsync(CancellationToken ct) => current is null
+            ? Cli.Api.CreateServiceNameAsync(desired, ct)
+            : Cli.Api.UpdateServiceNameAsync(current, desired, ct);
     }
 
     /// <summary>Pins the tasks that use a bind mount's source to the node that has its data.</summary>
     private IEnumerable<StackRequest> BindPaths()
     {
-        if (StackPaths.BindRequest(Run, Steps) is { } body)
-            yield return new(Run, "bind paths", _ns.Plan.Name, PreparePathsAsync)
+        if (StackPaths.BindRequest(Cli, Changes) is { } body)
+            yield return new(Cli, "bind paths", _ns.Plan.Name, PreparePathsAsync)
             {
                 Subject = "bind mounts", Body = body,
                 // Pinning is optional with an older manager, without the permission, and if no service changes.
@@ -186,7 +186,7 @@ internal sealed class StackRequests
     }
 
     private Task PreparePathsAsync(CancellationToken ct) =>
-        PreparePathsAsync(request => Run.Api.BindPathsAsync(request, ct), ct);
+        PreparePathsAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
 
     /// <summary>Runs once, before the first service. Creates bind mount folders even if no task is pinned.</summary>
     private async Task PreparePathsAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> bind, CancellationToken ct)
@@ -194,12 +194,12 @@ internal sealed class StackRequests
         if (_arePathsPrepared)
             return;
         _arePathsPrepared = true;
-        await BindFolders.CreateAsync(Run, await StackPaths.BindAsync(Run, Steps, bind), ct);
+        await BindFolders.CreateAsync(Cli, await StackPaths.BindAsync(Cli, Changes, bind), ct);
     }
 
     private StackRequest ParkDomains(ServiceDto service, string domains)
     {
-        return new(Run, "update service", service.Spec.Name!, SendAsync) { Body = Parked(service).Spec };
+        return new(Cli, "update service", service.Spec.Name!, SendAsync) { Body = Parked(service).Spec };
 
         ServiceDto Parked(ServiceDto stored)
         {
@@ -208,59 +208,59 @@ internal sealed class StackRequests
             return stored with { Spec = stored.Spec with { Labels = labels } };
         }
 
-        async Task SendAsync(CancellationToken ct) => await Run.Api.UpdateServiceAsync(
-            Parked(await Run.Api.GetServiceAsync(service.Id, ct)), rollback: false, null, ct);
+        async Task SendAsync(CancellationToken ct) => await Cli.Api.UpdateServiceAsync(
+            Parked(await Cli.Api.GetServiceAsync(service.Id, ct)), rollback: false, null, ct);
     }
 
     private StackRequest WriteService(PlannedService planned, int index)
     {
-        var step = Steps.Services[index];
-        var spec = step.Wanted;
+        var change = Changes.Services[index];
+        var spec = change.Desired;
         // A rotation updates every service that uses the secret or config, even one that is about to drop it.
-        var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
+        var rotations = new[] { spec, change.Current?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
             EarlierRequests("rotate secret", x.SecretNames())
                 .Concat(EarlierRequests("rotate config", x.ConfigNames())));
-        var line = step.Before is null
-            ? $"Creating service {step.Name}"
-            : $"Updating service {step.Name} (id: {step.Before.Id})";
-        StackRequest[] updates = [.. rotations, .. EarlierRequests("update service", [step.Name])];
-        return new(Run, step.Before is null ? "create service" : "update service", step.Name, SendAsync)
+        var line = change.Current is null
+            ? $"Creating service {change.Name}"
+            : $"Updating service {change.Name} (id: {change.Current.Id})";
+        StackRequest[] updates = [.. rotations, .. EarlierRequests("update service", [change.Name])];
+        return new(Cli, change.Current is null ? "create service" : "update service", change.Name, SendAsync)
         {
-            OutputLines = [line], RegistryAuth = step.RegistryAuth,
+            OutputLines = [line], RegistryAuth = change.RegistryAuth,
             Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec,
-            IsForced = step.IsForced,
+            IsForced = change.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
-            Prerequisites = [.. updates, .. Prerequisites(step)],
+            Prerequisites = [.. updates, .. Prerequisites(change)],
         };
 
         async Task SendAsync(CancellationToken ct)
         {
             await PreparePathsAsync(ct);
-            var isSent = await new ServiceSender(Run, Steps.Services[index])
+            var isSent = await new ServiceSender(Cli, Changes.Services[index])
                 .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), updates.Length > 0, ct);
             _services[index].Result = new() { Skipped = !isSent };
         }
     }
 
-    private IEnumerable<StackRequest> Prerequisites(ServiceStep step) =>
+    private IEnumerable<StackRequest> Prerequisites(ServiceChange change) =>
     [
         .. EarlierRequests(
-            "create network", (step.Wanted.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
-        .. EarlierRequests("create secret", step.Wanted.SecretNames()),
-        .. EarlierRequests("create config", step.Wanted.ConfigNames()),
+            "create network", (change.Desired.TaskTemplate?.Networks ?? []).Select(network => network.Target)),
+        .. EarlierRequests("create secret", change.Desired.SecretNames()),
+        .. EarlierRequests("create config", change.Desired.ConfigNames()),
         // Send the jobs that the service depends on first. Otherwise their previous runs would satisfy the dependency.
-        .. EarlierRequests("create service", step.AwaitedJobs), .. EarlierRequests("update service", step.AwaitedJobs),
+        .. EarlierRequests("create service", change.AwaitedJobs), .. EarlierRequests("update service", change.AwaitedJobs),
     ];
 
     private StackRequest RemoveService(ServiceDto service, string phase) =>
-        new(Run, "remove service", service.Spec.Name!, ct => Run.Api.RemoveServiceAsync(service.Id, ct))
+        new(Cli, "remove service", service.Spec.Name!, ct => Cli.Api.RemoveServiceAsync(service.Id, ct))
         {
             Subject = $"removing service {service.Spec.Name}", Phase = phase,
             OutputLines = [$"Removing service {service.Spec.Name}"],
         };
 
     private StackRequest RemoveServiceName(ServiceNameDto name) =>
-        new(Run, "remove service-name", name.Spec.Name!, ct => Run.Api.RemoveServiceNameAsync(name.Id, ct))
+        new(Cli, "remove service-name", name.Spec.Name!, ct => Cli.Api.RemoveServiceNameAsync(name.Id, ct))
         {
             Subject = $"removing service name {name.Spec.Name}", Phase = DeploymentPhases.Prune,
             OutputLines = [$"Removing service name {name.Spec.Name}"],

@@ -12,7 +12,7 @@ internal static class StackRollback
         + "earlier one; volumes keep their data.", RunAsync)
     {
         Examples = ["swarmnet stack rollback shop", "swarmnet stack rollback --to 3 shop"],
-        OneName = StackNames.Kind,
+        NameArgument = StackNames.Kind,
         Flags =
         [
             .. ConvergenceOptions.Flags(),
@@ -20,88 +20,88 @@ internal static class StackRollback
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var (stack, timeout) = (run.Arguments[0], ConvergenceOptions.Timeout(run));
-        var requested = run.Count("--to");
-        var plan = await StackHistory.ReadAsync(run, name => run.Api.PlanStackRollbackAsync(name, requested, ct));
-        ServiceUpdateCalls.Warn(run, plan.Warnings);
-        var submissions = new Submissions(run, timeout);
-        var supportsAtomic = await run.Api.GetDeploymentBasisAsync(ct) is not null; // all managers run 0.5 or later
-        if (supportsAtomic && await submissions.SendAsync(() => TrySubmitAsync(run, stack, plan, ct), ct) is { } stored)
-            return await FollowAsync(run, stack, stored, submissions.TimeLeft, ct);
-        return await RunStepwiseAsync(run, stack, plan, timeout, ct);
+        var (stack, timeout) = (cli.Arguments[0], ConvergenceOptions.Timeout(cli));
+        var requested = cli.Count("--to");
+        var plan = await StackHistory.ReadAsync(cli, name => cli.Api.PlanStackRollbackAsync(name, requested, ct));
+        ServiceUpdateCalls.Warn(cli, plan.Warnings);
+        var retrier = new DeployRetrier(cli, timeout);
+        var supportsAtomic = await cli.Api.GetDeploymentBaseIndexAsync(ct) is not null; // all managers run 0.5 or later
+        if (supportsAtomic && await retrier.SendAsync(() => TrySubmitAsync(cli, stack, plan, ct), ct) is { } stored)
+            return await FollowAsync(cli, stack, stored, retrier.TimeLeft, ct);
+        return await RunStepwiseAsync(cli, stack, plan, timeout, ct);
     }
 
     /// <summary>Rolls back in one transaction. The revision is explicit, so a retry cannot undo the rollback.</summary>
     /// <returns>null if the rollback exceeds one Raft log entry</returns>
     private static async Task<StackRollbackDto?> TrySubmitAsync(
-        Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
+        Invocation cli, string stack, StackRollbackDto plan, CancellationToken ct)
     {
-        using var api = DeploymentBatch.ClientFor(run, plan.Changes.Count);
+        using var api = DeploymentBatch.ClientFor(cli, plan.Changes.Count);
         try
         {
             return await api.RollBackStackAsync(stack, plan.Revision, ct);
         }
         catch (CliException e) when (e.Code == ErrorCodes.TooLarge)
         {
-            StepwiseDeployment.WarnOfSize(run);
+            StepwiseDeployment.WarnOfSize(cli);
             return null;
         }
     }
 
     private static async Task<int> FollowAsync(
-        Invocation run, string stack, StackRollbackDto rollback, TimeSpan? timeout, CancellationToken ct)
+        Invocation cli, string stack, StackRollbackDto rollback, TimeSpan? timeout, CancellationToken ct)
     {
-        Announce(run, stack, rollback);
+        Announce(cli, stack, rollback);
         // The leader defers some removals until the services are ready, so those are printed after the wait.
-        var byDeferred = rollback.Changes.ToLookup(change => change.Deferred && !run.IsOn("--detach"));
+        var byDeferred = rollback.Changes.ToLookup(change => change.Deferred && !cli.IsOn("--detach"));
         foreach (var change in byDeferred[false])
-            run.Out.WriteLine(LineOf(change));
-        ServiceUpdateCalls.Warn(run, rollback.Warnings);
-        StackDeployment.AnnounceDeferred(run, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
-        var exitCode = await WaitAsync(run, stack, rollback, timeout, ct);
+            cli.Out.WriteLine(LineOf(change));
+        ServiceUpdateCalls.Warn(cli, rollback.Warnings);
+        StackDeployment.AnnounceDeferred(cli, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
+        var exitCode = await WaitAsync(cli, stack, rollback, timeout, ct);
         foreach (var change in exitCode == ExitCode.Ok ? byDeferred[true] : [])
-            run.Out.WriteLine(LineOf(change));
+            cli.Out.WriteLine(LineOf(change));
         return exitCode;
     }
 
     /// <summary>Sends each change separately, if a manager is older than 0.5 or one log entry is too small.</summary>
     private static async Task<int> RunStepwiseAsync(
-        Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
+        Invocation cli, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {
-        var deferred = await FindDeferredAsync(run, stack, plan, ct);
-        DeferredRemovals.Announce(run, deferred.Select(change => change.Name));
+        var deferred = await FindDeferredAsync(cli, stack, plan, ct);
+        DeferredRemovals.Announce(cli, deferred.Select(change => change.Name));
         if (plan.Changes.Count > 0)
-            await run.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
-        Announce(run, stack, plan);
-        await SendAsync(run, stack, plan with { Changes = [.. plan.Changes.Except(deferred)] }, ct);
-        var exitCode = await WaitAsync(run, stack, plan, timeout, ct);
+            await cli.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
+        Announce(cli, stack, plan);
+        await SendAsync(cli, stack, plan with { Changes = [.. plan.Changes.Except(deferred)] }, ct);
+        var exitCode = await WaitAsync(cli, stack, plan, timeout, ct);
         if (exitCode != ExitCode.Ok)
             return exitCode;
-        await SendAsync(run, stack, plan with { Changes = deferred }, ct);
+        await SendAsync(cli, stack, plan with { Changes = deferred }, ct);
         // Until the revision is finished, repeating the command continues this rollback instead of undoing it.
-        await run.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
+        await cli.Api.FinishStackRevisionAsync(stack, plan.Revision, ct);
         return exitCode;
     }
 
-    private static void Announce(Invocation run, string stack, StackRollbackDto plan)
+    private static void Announce(Invocation cli, string stack, StackRollbackDto plan)
     {
         if (plan.Changes.Count == 0)
-            run.Error.WriteLine($"The stack already matches revision {Numbers.Text(plan.Revision)}.");
+            cli.Error.WriteLine($"The stack already matches revision {Numbers.Text(plan.Revision)}.");
         else
-            run.Out.WriteLine($"Rolling back stack {stack} to revision {Numbers.Text(plan.Revision)}");
+            cli.Out.WriteLine($"Rolling back stack {stack} to revision {Numbers.Text(plan.Revision)}");
     }
 
     private static async Task<int> WaitAsync(
-        Invocation run, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
+        Invocation cli, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {
-        await run.Out.FlushAsync(ct);
-        return run.IsOn("--detach")
+        await cli.Out.FlushAsync(ct);
+        return cli.IsOn("--detach")
             ? ExitCode.Ok
-            : await new StackWatcher(run, stack, StackNames.Filter(stack)) { Revision = plan.Deployment }.WatchAsync(
+            : await new StackWatcher(cli, stack, StackNames.Filter(stack)) { Revision = plan.Deployment }.WatchAsync(
                 plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
-                run.IsOn("--quiet") ? null : ProgressPrinter.For(run.Context), timeout, ct);
+                cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
     }
 
     private static string LineOf(StackChangeDto change)
@@ -117,41 +117,41 @@ internal static class StackRollback
 
     /// <summary>The service removals that must wait for convergence, because old tasks still call them.</summary>
     private static async Task<List<StackChangeDto>> FindDeferredAsync(
-        Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
+        Invocation cli, string stack, StackRollbackDto plan, CancellationToken ct)
     {
         // Only the removals at the end of the plan can be deferred without reordering it.
         var removals = plan.Changes.Reverse().TakeWhile(change => change.Action == StackChangeDto.Remove)
             .Where(change => change.Kind == StackChangeDto.Service).Reverse().ToList();
         // A recreated service may need a removed one's DNS name or data. The plan has no specs to rule that out.
-        if (run.IsOn("--detach") || removals.Count == 0
+        if (cli.IsOn("--detach") || removals.Count == 0
             || plan.Changes.Any(change => change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Create }))
             return [];
         var restored = plan.Services.ToHashSet(StringComparer.Ordinal);
-        var byKept = (await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
+        var byKept = (await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
             .ToLookup(service => restored.Contains(service.Spec.Name!));
-        var names = DeferredRemovals.Choose(byKept[false], byKept[true], wanted: []);
+        var names = DeferredRemovals.Choose(byKept[false], byKept[true], desired: []);
         return removals.FindAll(change => names.Contains(change.Name));
     }
 
-    private static async Task SendAsync(Invocation run, string stack, StackRollbackDto plan, CancellationToken ct)
+    private static async Task SendAsync(Invocation cli, string stack, StackRollbackDto plan, CancellationToken ct)
     {
         foreach (var change in plan.Changes)
         {
-            run.Out.WriteLine(LineOf(change));
-            await new StackRequest(run, change.Action, change.Name, _ => ApplyAsync(change)).SendAsync(ct);
+            cli.Out.WriteLine(LineOf(change));
+            await new StackRequest(cli, change.Action, change.Name, _ => ApplyAsync(change)).SendAsync(ct);
         }
 
         async Task ApplyAsync(StackChangeDto change)
         {
             if (change.Action != StackChangeDto.Remove)
                 ServiceUpdateCalls.Warn(
-                    run, (await run.Api.RestoreStackObjectAsync(stack, plan.Revision, change, ct)).Warnings);
+                    cli, (await cli.Api.RestoreStackObjectAsync(stack, plan.Revision, change, ct)).Warnings);
             else if (change.Kind == StackChangeDto.Service)
-                await run.Api.RemoveServiceAsync(change.Name, ct);
+                await cli.Api.RemoveServiceAsync(change.Name, ct);
             else if (change.Kind == StackChangeDto.BackupPolicy)
-                await run.Api.RemoveBackupPolicyAsync(change.Name, ct);
+                await cli.Api.RemoveBackupPolicyAsync(change.Name, ct);
             else
-                await run.Api.RemoveServiceNameAsync(change.Name, ct);
+                await cli.Api.RemoveServiceNameAsync(change.Name, ct);
         }
     }
 }

@@ -35,93 +35,93 @@ internal sealed record StackState
     /// <summary>Names of the secrets whose data differs from the plan.</summary>
     public IReadOnlySet<string> ChangedSecrets { get; init; } = ImmutableHashSet<string>.Empty;
 
-    public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
+    public static async Task<StackState> ReadAsync(Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
         var named = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
         var usesPodsOrNames = !plan.ServiceNames.IsEmpty
             || plan.Services.Any(service => service.Spec.TaskTemplate?.Pod?.Containers is [_, ..]);
         var state = new StackState
         {
-            Services = await run.Api.ListServicesAsync(named, withStatus: false, ct),
-            Networks = await run.Api.ListNetworksAsync(null, ct),
-            Secrets = await FilesAsync(run, TaskFileClient.Secret, plan.Secrets, ct),
-            Configs = await FilesAsync(run, TaskFileClient.Config, plan.Configs, ct),
-            Names = usesPodsOrNames ? await RequireNamesAsync(run, ct)
-                : prunes ? await TryListNamesAsync(run, null, ct) : [],
+            Services = await cli.Api.ListServicesAsync(named, withStatus: false, ct),
+            Networks = await cli.Api.ListNetworksAsync(null, ct),
+            Secrets = await FilesAsync(cli, SecretOrConfigClient.Secret, plan.Secrets, ct),
+            Configs = await FilesAsync(cli, SecretOrConfigClient.Config, plan.Configs, ct),
+            Names = usesPodsOrNames ? await RequireNamesAsync(cli, ct)
+                : prunes ? await TryListNamesAsync(cli, null, ct) : [],
         };
-        state = await state.CompareSecretsAsync(run, plan, ct);
+        state = await state.CompareSecretsAsync(cli, plan, ct);
         var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0
             || state.Services.Any(service => service.Spec.Mounts().Any());
-        return mayAffectBackups ? state with { Backups = await run.Api.TryListBackupPoliciesAsync(ct) } : state;
+        return mayAffectBackups ? state with { Backups = await cli.Api.TryListBackupPoliciesAsync(ct) } : state;
     }
 
     /// <summary>The whole namespace, without <see cref="ChangedSecrets"/>.</summary>
-    public static async Task<StackState> ReadAllAsync(Invocation run, CancellationToken ct) => new()
+    public static async Task<StackState> ReadAllAsync(Invocation cli, CancellationToken ct) => new()
     {
-        Names = await RequireNamesAsync(run, ct),
+        Names = await RequireNamesAsync(cli, ct),
         // Read configs before services: a concurrent "apply" writes its configs last, so their services already exist.
-        Configs = await run.Api.ListFilesAsync(TaskFileClient.Config, null, ct),
-        Services = await run.Api.ListServicesAsync(null, withStatus: false, ct),
-        Networks = await run.Api.ListNetworksAsync(null, ct),
-        Secrets = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct),
-        Backups = await run.Api.TryListBackupPoliciesAsync(ct),
-        Gateway = await RouteClient.GatewayPortsAsync(run, ct),
+        Configs = await cli.Api.ListFilesAsync(SecretOrConfigClient.Config, null, ct),
+        Services = await cli.Api.ListServicesAsync(null, withStatus: false, ct),
+        Networks = await cli.Api.ListNetworksAsync(null, ct),
+        Secrets = await cli.Api.ListFilesAsync(SecretOrConfigClient.Secret, null, ct),
+        Backups = await cli.Api.TryListBackupPoliciesAsync(ct),
+        Gateway = await RouteClient.GatewayPortsAsync(cli, ct),
     };
 
-    /// <param name="run">scoped to an existing namespace</param>
-    public static async Task<StackState> OfNewNamespaceAsync(Invocation run, CancellationToken ct)
+    /// <param name="cli">scoped to an existing namespace</param>
+    public static async Task<StackState> OfNewNamespaceAsync(Invocation cli, CancellationToken ct)
     {
-        await RequireNamesAsync(run, ct);
-        return new StackState { Gateway = await RouteClient.GatewayPortsAsync(run, ct) };
+        await RequireNamesAsync(cli, ct);
+        return new StackState { Gateway = await RouteClient.GatewayPortsAsync(cli, ct) };
     }
 
-    public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
-        this with { ChangedSecrets = await ChangedSecretsAsync(run, plan.Secrets, Secrets, ct) };
+    public async Task<StackState> CompareSecretsAsync(Invocation cli, StackPlan plan, CancellationToken ct) =>
+        this with { ChangedSecrets = await ChangedSecretsAsync(cli, plan.Secrets, Secrets, ct) };
 
     /// <summary>Returns an empty list from daemons before version 0.3, which have no service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
-        Invocation run, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
-        () => run.Api.ListVisibleServiceNamesAsync(filters, ct),
-        e => LegacyErrors.IsUnknownRoute(e, run.Address)) ?? [];
+        Invocation cli, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
+        () => cli.Api.ListVisibleServiceNamesAsync(filters, ct),
+        e => LegacyErrors.IsUnknownRoute(e, cli.Address)) ?? [];
 
-    public static CliException DaemonTooOld(Invocation run) => new(
-        ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {run.Address}",
+    public static CliException DaemonTooOld(Invocation cli) => new(
+        ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {cli.Address}",
         "Upgrade swarmnet on all nodes.");
 
     /// <summary>Versions before 0.3 lack this route, and would also ignore the pod of a service.</summary>
-    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation run, CancellationToken ct) =>
-        await OptionalCall.TryAsync(() => run.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
-        ?? throw DaemonTooOld(run);
+    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation cli, CancellationToken ct) =>
+        await OptionalCall.TryAsync(() => cli.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
+        ?? throw DaemonTooOld(cli);
 
     private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(
-        Invocation run, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
-        planned.IsEmpty ? [] : await run.Api.ListFilesAsync(kind, null, ct);
+        Invocation cli, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
+        planned.IsEmpty ? [] : await cli.Api.ListFilesAsync(kind, null, ct);
 
     private static async Task<IReadOnlySet<string>> ChangedSecretsAsync(
-        Invocation run, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
+        Invocation cli, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
     {
         var changed = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
         foreach (var file in planned)
-            if (file.Request is { } wanted && secrets.FirstOrDefault(item => item.Spec.Name == file.Name) is { } secret
-                && !await HasSameDataAsync(run, secret, wanted, ct))
+            if (file.Request is { } desired && secrets.FirstOrDefault(item => item.Spec.Name == file.Name) is { } secret
+                && !await HasSameDataAsync(cli, secret, desired, ct))
                 changed.Add(file.Name);
         return changed.ToImmutable();
     }
 
     /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
     public static async Task<bool> HasSameDataAsync(
-        Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)
+        Invocation cli, TaskFileDto secret, TaskFileSpecDto desired, CancellationToken ct)
     {
-        if ((wanted.Driver ?? secret.Spec.Driver) is not null)
-            return wanted.Driver?.Name == secret.Spec.Driver?.Name
-                && StackSteps.IsSame(wanted.Driver?.Options, secret.Spec.Driver?.Options);
+        if ((desired.Driver ?? secret.Spec.Driver) is not null)
+            return desired.Driver?.Name == secret.Spec.Driver?.Name
+                && StackChanges.IsSame(desired.Driver?.Options, secret.Spec.Driver?.Options);
         // The update below cannot compare empty data, which the daemon treats as omitted. An empty secret has a label.
-        if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
+        if (desired.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;
-        var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
+        var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = desired.Data };
         try
         {
-            await run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, probe, ct);
+            await cli.Api.UpdateFileAsync(SecretOrConfigClient.Secret, secret, probe, ct);
             return true;
         }
         catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)

@@ -8,7 +8,7 @@ internal static class StackTasks
         "stack ps", "List the tasks of a stack, with the reason if a task is not running.", RunAsync)
     {
         Examples = ["swarmnet stack ps shop", "swarmnet stack ps --filter desired-state=running shop"],
-        OneName = StackNames.Kind,
+        NameArgument = StackNames.Kind,
         Flags =
         [
             Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),
@@ -16,15 +16,15 @@ internal static class StackTasks
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var stack = run.Arguments[0];
-        var filters = run.Filters("id", "name", "node", "desired-state");
+        var stack = cli.Arguments[0];
+        var filters = cli.Filters("id", "name", "node", "desired-state");
         var rows = await TaskListing.RowsAsync(
-            run, [.. filters, StackNames.Filter(stack)], !run.IsOn("--no-resolve"), ct);
+            cli, [.. filters, StackNames.Filter(stack)], !cli.IsOn("--no-resolve"), ct);
         if (rows.Count == 0)
-            throw await StackNames.NoStackAsync(run, stack, ct);
-        TaskRows.Write(run, rows);
+            throw await StackNames.NoStackAsync(cli, stack, ct);
+        TaskRows.Write(cli, rows);
         return ExitCode.Ok;
     }
 }

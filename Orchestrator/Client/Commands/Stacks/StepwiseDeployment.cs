@@ -7,12 +7,12 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 /// <param name="isOrderValidated">a manager has validated the requests in this order; false before version 0.4</param>
 internal sealed class StepwiseDeployment(
-    IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrderValidated, DeploymentLog log)
+    IReadOnlyList<NamespaceDeploy> namespaces, IReadOnlyList<StackRequest> requests, bool isOrderValidated, DeploymentLog log)
 {
     private readonly List<StackRequest> _deferred = [];
-    private readonly HashSet<NamespaceStep> _withOpenRevision = [];
+    private readonly HashSet<NamespaceDeploy> _withUnfinishedRevision = [];
 
-    public static void WarnOfSize(Invocation run) => run.Error.WriteLine(
+    public static void WarnOfSize(Invocation cli) => cli.Error.WriteLine(
         "Warning: the changes are too large to be stored at once, so they are sent one by one. Let no other deployment "
         + "of the stack run meanwhile.");
 
@@ -20,7 +20,7 @@ internal sealed class StepwiseDeployment(
     public async Task SendAsync(bool waits, CancellationToken ct)
     {
         if (waits)
-            _deferred.AddRange(steps.SelectMany(DeferredRemovalsOf));
+            _deferred.AddRange(namespaces.SelectMany(DeferredRemovalsOf));
         var first = requests.Except(_deferred).ToList();
         if (isOrderValidated)
             foreach (var request in first)
@@ -47,34 +47,34 @@ internal sealed class StepwiseDeployment(
 
     /// <summary>The removals that wait until the services have converged. For Kubernetes manifests, these are secrets
     /// and configs, which a rollback needs. For Compose, they are services that old tasks still call.</summary>
-    private List<StackRequest> DeferredRemovalsOf(NamespaceStep ns)
+    private List<StackRequest> DeferredRemovalsOf(NamespaceDeploy ns)
     {
-        var services = ns.Steps.Services;
+        var services = ns.Changes.Services;
         if (ns.Plan.IsFromManifests)
             return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.NamespaceOf(x) == ns)];
-        if (!isOrderValidated || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
+        if (!isOrderValidated || !services.Any(change => change.NeedsApply || change.Current?.UpdateStatus?.State == "updating"))
             return [];
         var names = DeferredRemovals.Choose(
-            ns.Steps.Removed, services.Select(step => step.Before).OfType<ServiceDto>(),
-            [.. services.Select(step => step.Wanted)]);
+            ns.Changes.Removed, services.Select(change => change.Current).OfType<ServiceDto>(),
+            [.. services.Select(change => change.Desired)]);
         // Only trailing removals can be deferred. A removal before another request frees something that it needs.
         var deferred = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
             .Where(request => names.Contains(request.Name)).Reverse().ToList();
-        DeferredRemovals.Announce(ns.Run, deferred.Select(request => request.Name));
+        DeferredRemovals.Announce(ns.Cli, deferred.Select(request => request.Name));
         return deferred;
     }
 
     private async Task FinishRevisionsAsync(CancellationToken ct)
     {
-        foreach (var ns in steps)
-            await StackRecording.FinishAsync(ns.Run, ns.Plan.Name, ct);
+        foreach (var ns in namespaces)
+            await StackRecording.FinishAsync(ns.Cli, ns.Plan.Name, ct);
     }
 
     private async Task SendAsync(StackRequest request, CancellationToken ct)
     {
-        if (log.NamespaceOf(request) is { } ns && _withOpenRevision.Add(ns) && !ns.Steps.IsEmpty)
+        if (log.NamespaceOf(request) is { } ns && _withUnfinishedRevision.Add(ns) && !ns.Changes.IsEmpty)
             await StackRecording.BeginAsync(
-                ns.Run, ns.Plan.Name, steps.Except([ns]).Select(other => other.Name), ct);
+                ns.Cli, ns.Plan.Name, namespaces.Except([ns]).Select(other => other.Name), ct);
         await request.SendAsync(ct);
         log.Write(request);
     }

@@ -28,13 +28,13 @@ internal static class CopyCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        await ((Split(run.Arguments[0]), Split(run.Arguments[1])) switch
+        await ((Split(cli.Arguments[0]), Split(cli.Arguments[1])) switch
         {
             ((_, ""), _) or (_, (_, "")) => throw CliException.Usage("a path must not be empty"),
-            (({ } task, var source), (null, var destination)) => DownloadAsync(run, task, source, destination, ct),
-            ((null, var source), ({ } task, var destination)) => UploadAsync(run, source, task, destination, ct),
+            (({ } task, var source), (null, var destination)) => DownloadAsync(cli, task, source, destination, ct),
+            ((null, var source), ({ } task, var destination)) => UploadAsync(cli, source, task, destination, ct),
             _ => throw CliException.Usage(
                 "exactly one of the source and the destination must be TASK:PATH", null,
                 "Start a local path that contains a colon with ./ or /."),
@@ -49,16 +49,16 @@ internal static class CopyCommand
             : (null, argument);
 
     private static async Task DownloadAsync(
-        Invocation run, string task, string source, string destination, CancellationToken ct)
+        Invocation cli, string task, string source, string destination, CancellationToken ct)
     {
-        if (destination == StandardStream && run.Context.OutIsTerminal)
+        if (destination == StandardStream && cli.Context.OutIsTerminal)
             throw CliException.Usage("refusing to write a tar archive to a terminal", null, "Redirect the output.");
-        var request = new DownloadRequestDto { Path = source, FollowLink = run.IsOn("--follow-link") };
-        var target = await ContainerFlag.AddressAsync(run, task, ct);
-        await using var client = await TaskAccessClient.DownloadAsync(run.Api, target, request, ct);
+        var request = new DownloadRequestDto { Path = source, FollowLink = cli.IsOn("--follow-link") };
+        var target = await ContainerFlag.AddressAsync(cli, task, ct);
+        await using var client = await TaskAccessClient.DownloadAsync(cli.Api, target, request, ct);
         await DedicatedThread.RunAsync(() =>
         {
-            using var archive = new ChannelStream(client.Channel, line => Warn(run, line), ct);
+            using var archive = new ChannelStream(client.Channel, line => Warn(cli, line), ct);
             using var output = new DescriptorStream(1);
             if (destination == StandardStream)
                 archive.CopyTo(output);
@@ -66,27 +66,27 @@ internal static class CopyCommand
                 throw CliException.Usage(
                     "cp unpacks files only on Linux", null, "Write a tar archive: swarmnet cp TASK:PATH - | tar x");
             else
-                new ArchiveUnpacker(run.IsOn("--archive"), line => Warn(run, line))
-                    .ExtractCopy(archive, CopyPlan.NameOf(source), Path.Combine(run.Context.Folder, destination));
-            client.ReadToExit(frame => Warn(run, frame.Text), ct);
+                new ArchiveUnpacker(cli.IsOn("--archive"), line => Warn(cli, line))
+                    .ExtractCopy(archive, CopyPlan.NameOf(source), Path.Combine(cli.Context.Folder, destination));
+            client.ReadToExit(frame => Warn(cli, frame.Text), ct);
         });
     }
 
     private static async Task UploadAsync(
-        Invocation run, string source, string task, string destination, CancellationToken ct)
+        Invocation cli, string source, string task, string destination, CancellationToken ct)
     {
-        var request = new UploadRequestDto { Path = destination, KeepOwners = run.IsOn("--archive") };
+        var request = new UploadRequestDto { Path = destination, KeepOwners = cli.IsOn("--archive") };
         if (request.KeepOwners && source != StandardStream && !OperatingSystem.IsLinux())
             throw CliException.Usage(
                 "cp reads the owners of files only on Linux", null,
                 "Send a tar archive: tar c PATH | swarmnet cp --archive - TASK:DIRECTORY");
         var packer = source == StandardStream ? null : new ArchivePacker(
-            Path.Combine(run.Context.Folder, source), run.IsOn("--follow-link")) { KeepsOwners = request.KeepOwners };
+            Path.Combine(cli.Context.Folder, source), cli.IsOn("--follow-link")) { KeepsOwners = request.KeepOwners };
         if (packer is not null)
             (request.SourceName, request.SourceIsDirectory) = (CopyPlan.NameOf(source), packer.IsDirectory);
-        var target = await ContainerFlag.AddressAsync(run, task, ct);
-        await using var client = await TaskAccessClient.UploadAsync(run.Api, target, request, ct);
-        var result = DedicatedThread.RunAsync(() => client.ReadToExit(frame => Warn(run, frame.Text), ct));
+        var target = await ContainerFlag.AddressAsync(cli, task, ct);
+        await using var client = await TaskAccessClient.UploadAsync(cli.Api, target, request, ct);
+        var result = DedicatedThread.RunAsync(() => client.ReadToExit(frame => Warn(cli, frame.Text), ct));
         // A blocked read of standard input cannot be cancelled. Its thread ends with the process.
         var sending = DedicatedThread.RunAsync(() =>
         {
@@ -95,7 +95,7 @@ internal static class CopyCommand
             if (packer is null)
                 archive.SendAll(input);
             else
-                packer.Write(archive, client.RootName, line => Warn(run, line));
+                packer.Write(archive, client.RootName, line => Warn(cli, line));
             archive.Complete();
         });
         // When the node has ended the channel, its result explains why sending failed.
@@ -104,6 +104,6 @@ internal static class CopyCommand
         await result;
     }
 
-    private static void Warn(Invocation run, string line) =>
-        run.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(line)}");
+    private static void Warn(Invocation cli, string line) =>
+        cli.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(line)}");
 }

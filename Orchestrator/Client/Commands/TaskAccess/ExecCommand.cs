@@ -42,15 +42,15 @@ internal static class ExecCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var request = RequestOf(run);
-        await using var client = await OpenAsync(run, request, ct);
+        var request = RequestOf(cli);
+        await using var client = await OpenAsync(cli, request, ct);
         using var signals = new SignalQueue();
         using var raw = request is { Tty: true, Stdin: true } ? LocalTerminal.EnterRawMode() : null;
         // Blocked reads and writes cannot be cancelled. Their threads end with the process.
         if (request.Stdin)
-            _ = DedicatedThread.RunAsync(() => SendInput(run, client.Channel, ct));
+            _ = DedicatedThread.RunAsync(() => SendInput(cli, client.Channel, ct));
         var output = DedicatedThread.RunAsync(() => ReceiveOutput(client, ct));
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var forwarding = ForwardAsync(signals, client.Channel, request, lifetime.Token);
@@ -65,22 +65,22 @@ internal static class ExecCommand
         }
     }
 
-    private static async Task<TaskAccessClient> OpenAsync(Invocation run, ExecRequestDto request, CancellationToken ct)
+    private static async Task<TaskAccessClient> OpenAsync(Invocation cli, ExecRequestDto request, CancellationToken ct)
     {
-        if (!run.IsOn(New))
+        if (!cli.IsOn(New))
             return await TaskAccessClient.ExecAsync(
-                run.Api, await ContainerFlag.AddressAsync(run, run.Arguments[0], ct), request, ct);
-        if (run.Text(ContainerFlag.Name) is { Length: > 0 })
+                cli.Api, await ContainerFlag.AddressAsync(cli, cli.Arguments[0], ct), request, ct);
+        if (cli.Text(ContainerFlag.Name) is { Length: > 0 })
             throw CliException.Usage($"{New} starts only the main container, so it excludes {ContainerFlag.Name}");
-        run.Error.WriteLine($"Starting a new task of {run.Arguments[0]}, without its entrypoint");
+        cli.Error.WriteLine($"Starting a new task of {cli.Arguments[0]}, without its entrypoint");
         return await TaskAccessClient.ExecInNewTaskAsync(
-            run.Api, run.Arguments[0], request,
-            warning => run.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}"), ct);
+            cli.Api, cli.Arguments[0], request,
+            warning => cli.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}"), ct);
     }
 
-    private static ExecRequestDto RequestOf(Invocation run)
+    private static ExecRequestDto RequestOf(Invocation cli)
     {
-        string[] command = [.. run.Arguments.Skip(1)];
+        string[] command = [.. cli.Arguments.Skip(1)];
         if (command is [['-', ..], ..])
             throw CliException.Usage(
                 "a command must follow the task, and flags must precede --", null, "Example: swarmnet exec -it web sh");
@@ -88,11 +88,11 @@ internal static class ExecCommand
         var request = new ExecRequestDto
         {
             Cmd = command,
-            Env = [.. run.List("--env").Select(text => Variable(run, text)).OfType<string>()],
-            WorkingDir = run.Text("--workdir") ?? "",
-            User = run.Text("--user") ?? "",
-            Stdin = run.IsOn("--interactive"),
-            Tty = run.IsOn("--tty"),
+            Env = [.. cli.List("--env").Select(text => Variable(cli, text)).OfType<string>()],
+            WorkingDir = cli.Text("--workdir") ?? "",
+            User = cli.Text("--user") ?? "",
+            Stdin = cli.IsOn("--interactive"),
+            Tty = cli.IsOn("--tty"),
             Columns = columns,
             Rows = rows,
         };
@@ -102,12 +102,12 @@ internal static class ExecCommand
     }
 
     /// <returns>null for a name that is not set locally, which Docker omits too</returns>
-    private static string? Variable(Invocation run, string text) =>
+    private static string? Variable(Invocation cli, string text) =>
         text.Contains('=', StringComparison.Ordinal) ? text
-        : run.Context.Variable(text) is { } value ? $"{text}={value}"
+        : cli.Context.Variable(text) is { } value ? $"{text}={value}"
         : null;
 
-    private static void SendInput(Invocation run, TaskChannel channel, CancellationToken ct)
+    private static void SendInput(Invocation cli, TaskChannel channel, CancellationToken ct)
     {
         using var input = new DescriptorStream(0);
         using var stream = new ChannelStream(channel, _ => { }, ct);
@@ -117,7 +117,7 @@ internal static class ExecCommand
         }
         catch (IOException e)
         {
-            run.Error.WriteLine($"Warning: cannot read standard input: {e.Message}");
+            cli.Error.WriteLine($"Warning: cannot read standard input: {e.Message}");
         }
         stream.Complete();
     }

@@ -20,11 +20,11 @@ internal static class PortForwardCommand
         Flags = [Flag.Text("--address", "Local IP address to listen on (default 127.0.0.1)", "ip")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var address = run.Read("--address", run.Text("--address") ?? "127.0.0.1", IPAddress.Parse);
-        var ports = run.Arguments.Skip(1).Select(ParsePorts).ToList();
-        var task = await TaskAccessClient.FindAsync(run.Api, run.Arguments[0], ct);
+        var address = cli.Read("--address", cli.Text("--address") ?? "127.0.0.1", IPAddress.Parse);
+        var ports = cli.Arguments.Skip(1).Select(ParsePorts).ToList();
+        var task = await TaskAccessClient.FindAsync(cli.Api, cli.Arguments[0], ct);
         var listeners = new List<PortListener>();
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
@@ -32,15 +32,15 @@ internal static class PortForwardCommand
             foreach (var (local, _) in ports)
                 listeners.Add(Listen(new IPEndPoint(address, local)));
             if (!IPAddress.IsLoopback(address))
-                await run.Error.WriteLineAsync($"Warning: every host that reaches {address} can use these ports");
+                await cli.Error.WriteLineAsync($"Warning: every host that reaches {address} can use these ports");
             for (var i = 0; i < ports.Count; i++)
-                await run.Out.WriteLineAsync(
+                await cli.Out.WriteLineAsync(
                     $"Forwarding {listeners[i].Address} to port {ports[i].Remote} of {task.Name}");
-            await run.Out.FlushAsync(ct);
+            await cli.Out.FlushAsync(ct);
             Task[] loops =
             [
                 .. listeners.Zip(ports, (listener, port) =>
-                    listener.RunAsync(relay => ForwardAsync(run, port.Remote, relay, lifetime.Token), lifetime.Token)),
+                    listener.RunAsync(relay => ForwardAsync(cli, port.Remote, relay, lifetime.Token), lifetime.Token)),
             ];
             await Task.WhenAny(loops);
             await lifetime.CancelAsync();
@@ -86,18 +86,18 @@ internal static class PortForwardCommand
 
     /// <summary>Each connection selects the task again, and its failure affects no other connection.</summary>
     private static async Task ForwardAsync(
-        Invocation run, int port, Func<TaskChannel, Task> relay, CancellationToken ct)
+        Invocation cli, int port, Func<TaskChannel, Task> relay, CancellationToken ct)
     {
         try
         {
-            await using var client = await TaskAccessClient.ConnectAsync(run.Api, run.Arguments[0], port, ct);
+            await using var client = await TaskAccessClient.ConnectAsync(cli.Api, cli.Arguments[0], port, ct);
             await relay(client.Channel);
             await client.Channel.ReceiveAsync(ct); // leaving before the result would discard data that is in flight
         }
         catch (Exception e) when (e is CliException or IOException or SocketException or OperationCanceledException)
         {
             if (!ct.IsCancellationRequested)
-                await run.Error.WriteLineAsync($"Warning: a connection to port {port} failed: {e.Message}");
+                await cli.Error.WriteLineAsync($"Warning: a connection to port {port} failed: {e.Message}");
         }
     }
 }

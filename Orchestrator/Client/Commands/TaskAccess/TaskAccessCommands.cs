@@ -13,13 +13,13 @@ internal static class TaskAccessCommands
 
     /// <summary>Refuses the web UI's commands: they would use the daemon's files, ports and signals.</summary>
     public static Func<Invocation, CancellationToken, Task<int>> InOwnProcess(
-        Func<Invocation, CancellationToken, Task<int>> command) => async (run, ct) =>
+        Func<Invocation, CancellationToken, Task<int>> command) => async (cli, ct) =>
     {
-        if (!run.Context.OwnsProcess)
+        if (!cli.Context.OwnsProcess)
             throw new CliException(ExitCode.Failed, "this command is not allowed to use the host's files and ports");
         try
         {
-            return await command(run, ct);
+            return await command(cli, ct);
         }
         catch (IOException e) when (e.HResult == DescriptorStream.BrokenPipe)
         {

@@ -10,11 +10,11 @@ internal static class ContainerFlag
     public static Option Create() =>
         Flag.Text(Name, "Init container or sidecar to use (default: the main container)", "name", "-c");
 
-    public static async Task<TaskAddress> AddressAsync(Invocation run, string task, CancellationToken ct)
+    public static async Task<TaskAddress> AddressAsync(Invocation cli, string task, CancellationToken ct)
     {
-        if (run.Text(Name) is not { Length: > 0 } container)
+        if (cli.Text(Name) is not { Length: > 0 } container)
             return new TaskAddress(task);
-        await run.Api.RequirePodsAsync(Name, ct);
+        await cli.Api.RequirePodsAsync(Name, ct);
         return new TaskAddress(task, container);
     }
 }

@@ -8,24 +8,24 @@ internal static class TaskListing
 {
     /// <param name="named">false shows the IDs of services and nodes instead</param>
     public static async Task<IReadOnlyList<TaskRow>> RowsAsync(
-        Invocation run, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
+        Invocation cli, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
     {
-        var tasks = await run.Api.ListTasksAsync(filters, ct);
+        var tasks = await cli.Api.ListTasksAsync(filters, ct);
         if (tasks.Count == 0)
             return [];
-        var names = named ? await NamesAsync(run, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
-        var hints = run.Hints;
+        var names = named ? await NamesAsync(cli, ct) : new Dictionary<string, string>(StringComparer.Ordinal);
+        var hints = cli.Hints;
         foreach (var status in tasks.Select(task => task.Status).Where(status => status.Err is not null))
             status.Err = hints.Apply(status.Err!);
         return Arrange(tasks, id => names.GetValueOrDefault(id, id));
     }
 
-    private static async Task<Dictionary<string, string>> NamesAsync(Invocation run, CancellationToken ct)
+    private static async Task<Dictionary<string, string>> NamesAsync(Invocation cli, CancellationToken ct)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var service in await run.Api.ListServicesAsync(null, false, ct))
+        foreach (var service in await cli.Api.ListServicesAsync(null, false, ct))
             names[service.Id] = service.Spec.Name ?? service.Id;
-        foreach (var node in await run.Api.ListNodesAsync(null, ct))
+        foreach (var node in await cli.Api.ListNodesAsync(null, ct))
             names[node.Id] = NameSearch.NameOf(node);
         return names;
     }

@@ -19,26 +19,26 @@ internal static class TaskRows
     private static readonly string[] Shown =
         ["ID", "Name", "Image", "Node", "DesiredState", "CurrentState", "Error", "Ports"];
 
-    public static void Write(Invocation run, IReadOnlyList<TaskRow> rows)
+    public static void Write(Invocation cli, IReadOnlyList<TaskRow> rows)
     {
-        if (run.IsOn("--quiet"))
+        if (cli.IsOn("--quiet"))
         {
             foreach (var row in rows)
-                run.Out.WriteLine(TextFormat.Id(row.Task.Id, run.IsOn("--no-trunc")));
+                cli.Out.WriteLine(TextFormat.Id(row.Task.Id, cli.IsOn("--no-trunc")));
             return;
         }
-        var format = run.Text("--format");
+        var format = cli.Text("--format");
         var isTable = format is null or "" or "table";
         string[] shown = rows.Any(row => row.Task.Status.Containers is not null) ? [.. Shown, "Containers"] : Shown;
         if (rows.Any(row => row.Task.Status.Primary is not null))
             shown = [.. shown, "Role"];
-        new ListView<TaskRow>(Columns(run.Now, run.IsOn("--no-trunc"), isTable), shown).Write(run.Out, rows, format);
+        new ListView<TaskRow>(Columns(cli.Now, cli.IsOn("--no-trunc"), isTable), shown).Write(cli.Out, rows, format);
         if (!isTable)
             return;
-        run.Out.Flush();
+        cli.Out.Flush();
         foreach (var group in rows.Where(row => !row.Previous && row.Task.Status.Notice is not null)
             .GroupBy(row => row.Task.Status.Notice))
-            run.Error.WriteLine($"Note: {group.First().Name}"
+            cli.Error.WriteLine($"Note: {group.First().Name}"
                 + $"{(group.Count() > 1 ? $" and {group.Count() - 1} more" : "")}: {group.Key}");
     }
 

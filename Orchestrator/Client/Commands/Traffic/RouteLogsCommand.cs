@@ -37,39 +37,39 @@ internal static class RouteLogsCommand
     private static string Escape(string text) =>
         text.Any(IsUnsafe) ? string.Concat(text.Select(c => IsUnsafe(c) ? $"\\u{(int)c:x4}" : $"{c}")) : text;
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var since = run.Text("--since") is { } time
-            ? run.Read("--since", time, text => TimeSyntax.ParseSince(text, run.Now))
+        var since = cli.Text("--since") is { } time
+            ? cli.Read("--since", time, text => TimeSyntax.ParseSince(text, cli.Now))
             : null;
-        var tail = run.Text("--tail") is { } count ? run.Read("--tail", count, ParseTail) : since is null ? "100" : All;
+        var tail = cli.Text("--tail") is { } count ? cli.Read("--tail", count, ParseTail) : since is null ? "100" : All;
         var query = new AccessLogQuery(
-            run.Arguments is [var service] ? service : null, run.IsOn("--follow"), tail, since, run.Text("--status"));
-        await foreach (var document in run.Api.StreamAccessLogAsync(query, ct))
+            cli.Arguments is [var service] ? service : null, cli.IsOn("--follow"), tail, since, cli.Text("--status"));
+        await foreach (var document in cli.Api.StreamAccessLogAsync(query, ct))
         {
-            Print(run, document);
+            Print(cli, document);
             if (query.Follow)
-                await run.Out.FlushAsync(ct);
+                await cli.Out.FlushAsync(ct);
         }
         return ExitCode.Ok;
     }
 
-    private static void Print(Invocation run, ApiDocument<AccessLogLineDto> document)
+    private static void Print(Invocation cli, ApiDocument<AccessLogLineDto> document)
     {
-        var (line, format) = (document.Read(), run.Text("--format"));
+        var (line, format) = (document.Read(), cli.Text("--format"));
         if (line.Warning is { } warning)
-            run.Error.WriteLine($"Warning: {Escape(warning)}");
+            cli.Error.WriteLine($"Warning: {Escape(warning)}");
         else if (string.IsNullOrEmpty(format))
-            run.Out.WriteLine(Escape(Text(line)));
+            cli.Out.WriteLine(Escape(Text(line)));
         else if (format == "json")
-            run.Out.WriteLine(document.Json.ToJsonString()); // escapes everything but ASCII
+            cli.Out.WriteLine(document.Json.ToJsonString()); // escapes everything but ASCII
         else
         {
             var fields = document.Json.AsObject();
             foreach (var (name, value) in fields.ToArray())
                 if (value!.AsValue().TryGetValue<string>(out var text))
                     fields[name] = Escape(text);
-            SingleView.Write(run.Out, fields, document.Schema, format);
+            SingleView.Write(cli.Out, fields, document.Schema, format);
         }
     }
 

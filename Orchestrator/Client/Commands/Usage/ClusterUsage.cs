@@ -10,7 +10,7 @@ internal sealed class ClusterUsage(IReadOnlyList<NamespaceView> views)
     {
         var parts = await NamespaceView.ReadAsync(views, async view =>
         {
-            var usage = await view.Run.Api.GetUsageAsync(ct);
+            var usage = await view.Cli.Api.GetUsageAsync(ct);
             foreach (var task in usage.Tasks)
                 (task.Name, task.Service) = (view.Qualify(task.Name), view.Qualify(task.Service));
             return usage;
@@ -22,7 +22,7 @@ internal sealed class ClusterUsage(IReadOnlyList<NamespaceView> views)
     {
         var parts = await NamespaceView.ReadAsync(views, async view =>
         {
-            var traffic = await view.Run.Api.GetTrafficAsync(ct);
+            var traffic = await view.Cli.Api.GetTrafficAsync(ct);
             foreach (var service in traffic.Services)
             {
                 service.Name = view.Qualify(service.Name);

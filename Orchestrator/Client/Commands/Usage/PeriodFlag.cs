@@ -12,7 +12,7 @@ internal static class PeriodFlag
             Name, $"Length of the most recent history to read, from 1m to 14d (default {defaultValue})", "duration");
 
     /// <returns>seconds; null without the flag</returns>
-    public static ulong? Read(Invocation run) => run.Parse(Name, Parse);
+    public static ulong? Read(Invocation cli) => cli.Parse(Name, Parse);
 
     private static ulong Parse(string text)
     {

@@ -29,45 +29,45 @@ internal static class RecommendCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var period = PeriodFlag.Read(run);
-        CheckFlags(run, isJson);
+        var isJson = cli.Choice("--format", "table", "json") == "json";
+        var period = PeriodFlag.Read(cli);
+        CheckFlags(cli, isJson);
         // Read before the proposals, so that the update's version check covers them.
         var services = new List<ServiceDto>();
-        foreach (var name in run.Arguments)
-            services.Add(await NameSearch.ServiceAsync(run, name, ct));
-        if (run.Arguments.Count == 0)
-            services.AddRange((await run.Api.ListServicesAsync(null, withStatus: false, ct))
+        foreach (var name in cli.Arguments)
+            services.Add(await NameSearch.ServiceAsync(cli, name, ct));
+        if (cli.Arguments.Count == 0)
+            services.AddRange((await cli.Api.ListServicesAsync(null, withStatus: false, ct))
                 .OrderBy(service => service.Spec.Name ?? "", NaturalOrder.Instance));
         var proposals = new List<RecommendationDto>();
         foreach (var service in services.DistinctBy(service => service.Id))
             try
             {
-                proposals.Add(await run.Api.GetRecommendationAsync(service.Id, period, ct));
+                proposals.Add(await cli.Api.GetRecommendationAsync(service.Id, period, ct));
             }
-            catch (CliException e) when (run.Arguments.Count == 0 && e.ExitCode == ExitCode.NotFound)
+            catch (CliException e) when (cli.Arguments.Count == 0 && e.ExitCode == ExitCode.NotFound)
             {
                 // It was removed after the list was read.
             }
         if (isJson)
-            run.Out.WriteLine(JsonText.Indented(UsageHistoryClient.ToJson(proposals)));
+            cli.Out.WriteLine(JsonText.Indented(UsageHistoryClient.ToJson(proposals)));
         else
-            Write(run.Out, proposals);
-        return run.IsOn("--apply") ? await ApplyAsync(run, services, proposals, ct) : ExitCode.Ok;
+            Write(cli.Out, proposals);
+        return cli.IsOn("--apply") ? await ApplyAsync(cli, services, proposals, ct) : ExitCode.Ok;
     }
 
-    private static void CheckFlags(Invocation run, bool isJson)
+    private static void CheckFlags(Invocation cli, bool isJson)
     {
-        ConvergenceOptions.Timeout(run);
-        if (!run.IsOn("--apply") && ApplyFlags.FirstOrDefault(run.IsGiven) is { } flag)
+        ConvergenceOptions.Timeout(cli);
+        if (!cli.IsOn("--apply") && ApplyFlags.FirstOrDefault(cli.IsGiven) is { } flag)
             throw CliException.Usage($"{flag} has no effect without --apply");
-        if (run.IsOn("--apply") && run.Arguments.Count == 0)
+        if (cli.IsOn("--apply") && cli.Arguments.Count == 0)
             throw CliException.Usage(
                 "--apply needs the names of the services", null,
                 "Write it like: swarmnet service recommend --apply web");
-        if (run.IsOn("--apply") && isJson)
+        if (cli.IsOn("--apply") && isJson)
             throw CliException.Usage("--apply and --format json are mutually exclusive");
     }
 
@@ -115,33 +115,33 @@ internal static class RecommendCommand
 
     /// <summary>One service at a time, so that a failed update stops the others.</summary>
     private static async Task<int> ApplyAsync(
-        Invocation run, List<ServiceDto> services, List<RecommendationDto> proposals, CancellationToken ct)
+        Invocation cli, List<ServiceDto> services, List<RecommendationDto> proposals, CancellationToken ct)
     {
-        await run.Out.FlushAsync(ct);
+        await cli.Out.FlushAsync(ct);
         foreach (var rec in proposals.Where(rec => rec.Proposed != rec.Current))
             if (rec.Obstacle is { } reason)
                 throw new CliException(ExitCode.Failed, $"no service was updated: for {rec.Name}, {reason}");
-            else if (rec.Provisional && !run.IsOn("--force"))
+            else if (rec.Provisional && !cli.IsOn("--force"))
                 throw new CliException(
                     ExitCode.Failed, $"no service was updated: {rec.Name} has less than a day of data", null,
                     "Wait for more data, or add --force.");
-        run.Out.WriteLine();
+        cli.Out.WriteLine();
         foreach (var rec in proposals)
         {
             if (rec.Proposed == rec.Current)
             {
-                run.Out.WriteLine($"{rec.Name} is unchanged");
+                cli.Out.WriteLine($"{rec.Name} is unchanged");
                 continue;
             }
             var service = services.First(service => service.Id == rec.ServiceId);
             Set(service.Spec, rec.Proposed!);
-            await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, auth: null, ct);
-            run.Out.WriteLine($"{rec.Name} updated");
+            await ServiceUpdateCalls.UpdateAsync(cli, service, rollback: false, auth: null, ct);
+            cli.Out.WriteLine($"{rec.Name} updated");
             if (service.Spec.Labels is { } labels
                 && (labels.ContainsKey(StackLabels.Namespace) || labels.ContainsKey(AppliedLabels.Origin)))
-                run.Error.WriteLine(
+                cli.Error.WriteLine(
                     $"Warning: copy the values into the file that defines {rec.Name}, or its next deploy resets them");
-            var exitCode = await ConvergenceOptions.WatchAsync(run, service.Id, isRollback: false, ct);
+            var exitCode = await ConvergenceOptions.WatchAsync(cli, service.Id, isRollback: false, ct);
             if (exitCode != ExitCode.Ok)
                 return exitCode;
         }

@@ -46,55 +46,55 @@ internal static class TopCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var subject = SubjectOf(run);
+        var subject = SubjectOf(cli);
         if (subject == Containers)
-            await run.Api.RequirePodsAsync($"top {Containers}", ct);
-        var live = run.Context is { OutIsTerminal: true, IsDumbTerminal: false } && !run.IsOn("--no-stream");
-        var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
-        var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
-        var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(run, ct) : NamespaceView.Only(run));
+            await cli.Api.RequirePodsAsync($"top {Containers}", ct);
+        var live = cli.Context is { OutIsTerminal: true, IsDumbTerminal: false } && !cli.IsOn("--no-stream");
+        var printer = new ProgressPrinter(cli.Out, LineStyle.Plain, redraw: true);
+        var coversAll = subject == Nodes || cli.Address.Namespace is null || cli.IsOn(NamespacedLists.FlagName);
+        var usage = new ClusterUsage(coversAll ? await NamespaceView.AllAsync(cli, ct) : NamespaceView.Only(cli));
         var before = subject == Traffic ? null : await usage.ReadAsync(ct); // traffic comes as rates already
         for (var hasPrinted = false; ; hasPrinted = true)
         {
-            var pause = Task.Delay(SampleInterval, run.Context.Clock, ct);
+            var pause = Task.Delay(SampleInterval, cli.Context.Clock, ct);
             var traffic = await ReadAsync(() => TrafficOfAsync(subject, usage, ct));
             await pause;
             using var text = new StringWriter { NewLine = "\n" };
             if (before is null)
-                WriteCallers(text, traffic, run.Text("--format"));
+                WriteCallers(text, traffic, cli.Text("--format"));
             else
             {
                 var now = await ReadAsync(() => usage.ReadAsync(ct));
-                var rows = RowsOf(subject, before, now, run.Text(ContainerFlag.Name));
-                UsageView(subject, traffic).Write(text, rows, run.Text("--format"));
+                var rows = RowsOf(subject, before, now, cli.Text(ContainerFlag.Name));
+                UsageView(subject, traffic).Write(text, rows, cli.Text("--format"));
                 before = now;
             }
             foreach (var warning in traffic.Warnings)
-                (live ? text : run.Error).WriteLine($"Warning: {warning}");
+                (live ? text : cli.Error).WriteLine($"Warning: {warning}");
             if (!live)
             {
-                run.Out.Write(text.ToString());
+                cli.Out.Write(text.ToString());
                 return ExitCode.Ok;
             }
-            printer.Show(Crop(run, text.ToString()));
+            printer.Show(Crop(cli, text.ToString()));
 
             // Once there is output, a failed read is retried instead of ending the command.
             Task<T> ReadAsync<T>(Func<Task<T>> read) => hasPrinted
-                ? Poller.RetryAsync(run.Context.Clock, line => printer.Show(Crop(run, line)), read, ct)
+                ? Poller.RetryAsync(cli.Context.Clock, line => printer.Show(Crop(cli, line)), read, ct)
                 : read();
         }
     }
 
-    private static string SubjectOf(Invocation run)
+    private static string SubjectOf(Invocation cli)
     {
-        var subject = run.Arguments.FirstOrDefault(run.Has(ContainerFlag.Name) ? Containers : Services);
+        var subject = cli.Arguments.FirstOrDefault(cli.Has(ContainerFlag.Name) ? Containers : Services);
         if (subject is not (Nodes or Services or Tasks or Containers or Traffic))
             throw CliException.Usage(
                 $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Traffic}",
                 "in \"swarmnet top\"");
-        if (run.Has(ContainerFlag.Name) && subject != Containers)
+        if (cli.Has(ContainerFlag.Name) && subject != Containers)
             throw CliException.Usage($"{ContainerFlag.Name} applies only to top {Containers}");
         return subject;
     }
@@ -145,9 +145,9 @@ internal static class TopCommand
     }
 
     /// <summary>Crops the text to the terminal, because a wrapped line cannot be redrawn.</summary>
-    private static IReadOnlyList<string> Crop(Invocation run, string text)
+    private static IReadOnlyList<string> Crop(Invocation cli, string text)
     {
-        var (width, height) = run.Context.TerminalSize();
+        var (width, height) = cli.Context.TerminalSize();
         return
         [
             .. text.TrimEnd('\n').Split('\n').Take(Math.Max(1, height - 1))

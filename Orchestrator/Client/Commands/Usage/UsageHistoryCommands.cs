@@ -9,37 +9,37 @@ namespace Orchestrator.Client.Commands.Usage;
 internal static class UsageHistoryCommands
 {
     private const int ChartWidth = 40;
-    private const int MaxMarks = 10;
+    private const int MaxAnnotations = 10;
     private const string Bars = "▁▂▃▄▅▆▇█";
 
     public static CliCommand BuildForService() => new(
         "service usage", "Show a service's past use of CPU, memory and network, and its requests.",
-        (run, ct) => RunAsync(run, async period => await run.Api.GetServiceUsageAsync(
-            (await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id, period, ct)))
+        (cli, ct) => RunAsync(cli, async period => await cli.Api.GetServiceUsageAsync(
+            (await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id, period, ct)))
     {
         Examples = ["swarmnet service usage web", "swarmnet service usage --period 7d --format json web"],
-        OneName = ServiceClient.Kind,
+        NameArgument = ServiceClient.Kind,
         Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
     };
 
     public static CliCommand BuildForNode() => new(
         "node usage", "Show a node's past use of CPU, memory and network, and its requests.",
-        (run, ct) => RunAsync(run, async period => await run.Api.GetNodeUsageAsync(
-            (await NameSearch.NodeAsync(run, run.Arguments[0], ct)).Id, period, ct)))
+        (cli, ct) => RunAsync(cli, async period => await cli.Api.GetNodeUsageAsync(
+            (await NameSearch.NodeAsync(cli, cli.Arguments[0], ct)).Id, period, ct)))
     {
         Examples = ["swarmnet node usage self", "swarmnet node usage --period 24h host2"],
-        OneName = NodeClient.Kind,
+        NameArgument = NodeClient.Kind,
         Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
     };
 
-    private static Task<int> RunAsync(Invocation run, Func<ulong?, Task<UsageHistoryDto>> read) =>
-        ListOutput.TableOrJsonAsync(run, () => read(PeriodFlag.Read(run)), UsageHistoryClient.ToJson, Write);
+    private static Task<int> RunAsync(Invocation cli, Func<ulong?, Task<UsageHistoryDto>> read) =>
+        ListOutput.TableOrJsonAsync(cli, () => read(PeriodFlag.Read(cli)), UsageHistoryClient.ToJson, Write);
 
-    private static void Write(Invocation run, UsageHistoryDto history)
+    private static void Write(Invocation cli, UsageHistoryDto history)
     {
         if (history.Tasks.All(value => value is null))
         {
-            run.Out.WriteLine("No usage was recorded in this period.");
+            cli.Out.WriteLine("No usage was recorded in this period.");
             return;
         }
         var table = new TextTable();
@@ -52,16 +52,16 @@ internal static class UsageHistoryCommands
         Add("Network out", history.NetworkOut, value => Bytes(value) + "/s");
         Add("Requests", history.Requests, value => Number(value) + "/s");
         Add("Tasks", history.Tasks, Number);
-        table.WriteTo(run.Out);
-        if (history.Marks is not { Count: > 0 } marks)
+        table.WriteTo(cli.Out);
+        if (history.Marks is not { Count: > 0 } annotations)
             return;
-        run.Out.WriteLine();
+        cli.Out.WriteLine();
         var changes = new TextTable();
         changes.Add("WHEN", "CHANGE");
-        foreach (var mark in marks.Reverse().Take(MaxMarks))
-            changes.Add(Ages.Ago(mark.Time, run.Now), string.Join(", ", ChangesOf(mark)));
-        changes.WriteTo(run.Out);
-        DecisionText.WriteMore(run.Out, marks.Count - MaxMarks);
+        foreach (var annotation in annotations.Reverse().Take(MaxAnnotations))
+            changes.Add(Ages.Ago(annotation.Time, cli.Now), string.Join(", ", ChangesOf(annotation)));
+        changes.WriteTo(cli.Out);
+        DecisionText.WriteMore(cli.Out, annotations.Count - MaxAnnotations);
 
         void Add(string name, IReadOnlyList<double?>? values, Func<double, string> text)
         {
@@ -72,14 +72,14 @@ internal static class UsageHistoryCommands
         }
     }
 
-    private static IEnumerable<string> ChangesOf(UsageMarkDto mark)
+    private static IEnumerable<string> ChangesOf(UsageMarkDto annotation)
     {
-        if (mark.Deployments > 0)
-            yield return $"deployed revision {mark.Revision}"
-                + (mark.Deployments > 1 ? $" ({mark.Deployments} deployments)" : "");
-        if (mark.Scalings > 0)
-            yield return $"scaled from {mark.FromReplicas} to {mark.ToReplicas}"
-                + (mark.Scalings > 1 ? $" in {mark.Scalings} steps" : "");
+        if (annotation.Deployments > 0)
+            yield return $"deployed revision {annotation.Revision}"
+                + (annotation.Deployments > 1 ? $" ({annotation.Deployments} deployments)" : "");
+        if (annotation.Scalings > 0)
+            yield return $"scaled from {annotation.FromReplicas} to {annotation.ToReplicas}"
+                + (annotation.Scalings > 1 ? $" in {annotation.Scalings} steps" : "");
     }
 
     /// <summary>Each character shows the maximum of its steps; a dot is a gap.</summary>

@@ -5,13 +5,13 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Volumes;
 
 /// <summary>Shows the progress of volume moves between nodes: a bar on a terminal, else a line per change.</summary>
-internal sealed class MoveWatcher(Invocation run)
+internal sealed class MoveWatcher(Invocation cli)
 {
     private const int BarWidth = 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly ProgressPrinter _printer = ProgressPrinter.For(run.Context);
+    private readonly ProgressPrinter _printer = ProgressPrinter.For(cli.Context);
     private IReadOnlyList<VolumeMoveDto> _shown = [];
 
     public static string Describe(VolumeMoveDto move) => $"{string.Join(", ", move.Volumes)}: {StateOf(move)}";
@@ -40,7 +40,7 @@ internal sealed class MoveWatcher(Invocation run)
         var haveMoved = false;
         await NewPoller().UntilAsync(async () =>
         {
-            var drain = await run.Api.GetNodeVolumeMovesAsync(node, ct);
+            var drain = await cli.Api.GetNodeVolumeMovesAsync(node, ct);
             foreach (var move in drain.Moves.Where(move => move.EndedAt is not null && reported.Add(move.Id)))
                 _printer.Note(Describe(move));
             var active = drain.Moves.Where(move => move.EndedAt is null).ToList();
@@ -58,7 +58,7 @@ internal sealed class MoveWatcher(Invocation run)
         Show([move]);
         await NewPoller().UntilAsync(async () =>
         {
-            move = await run.Api.GetVolumeMoveAsync(move.Id, ct);
+            move = await cli.Api.GetVolumeMoveAsync(move.Id, ct);
             Show(move.EndedAt is null ? [move] : []);
             return move.EndedAt is not null;
         }, ct);
@@ -70,7 +70,7 @@ internal sealed class MoveWatcher(Invocation run)
         .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(item => item.Volume)
         .All(attempts => attempts.Any(item => item.Phase == VolumeMoveDto.Completed));
 
-    private Poller NewPoller() => new(run.Context.Clock, PollInterval, _printer.Note)
+    private Poller NewPoller() => new(cli.Context.Clock, PollInterval, _printer.Note)
     {
         OutageWarnings = () => _shown.SelectMany(OutageWarnings.Of),
     };
@@ -78,8 +78,8 @@ internal sealed class MoveWatcher(Invocation run)
     private void Show(IReadOnlyList<VolumeMoveDto> moves, int queued = 0)
     {
         _shown = moves;
-        var isTerminal = run.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
-        var width = isTerminal ? Math.Max(run.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
+        var isTerminal = cli.Context is { ErrorIsTerminal: true, IsDumbTerminal: false };
+        var width = isTerminal ? Math.Max(cli.Context.TerminalSize().Width - 1, 2) : int.MaxValue;
         var lines = moves.Select(move => (isTerminal ? ProgressBar(move) : "") + Describe(move))
             .Concat(queued > 0 ? [$"volumes waiting to move: {queued}"] : []);
         _printer.Show([.. lines.Select(line => line[..Math.Min(line.Length, width)])]);

@@ -11,8 +11,8 @@ internal static class VolumeChanges
 
     public static CliCommand BuildRemove() => new(
         "volume rm", "Delete unused volumes and their data.",
-        (run, ct) => BatchRun.EachAsync(
-            run, name => RemoveAsync(run, name, run.IsOn("--stale"), run.Text("--copy"), ct)))
+        (cli, ct) => BatchRun.EachAsync(
+            cli, name => RemoveAsync(cli, name, cli.IsOn("--stale"), cli.Text("--copy"), ct)))
     {
         Examples = ["swarmnet volume rm shop_data", "swarmnet volume rm --stale shop_data"],
         Names = VolumeClient.Kind,
@@ -38,9 +38,9 @@ internal static class VolumeChanges
 
     public static CliCommand BuildReset() => new(
         "volume reset", "Unbind volumes from their nodes, so that tasks start on empty ones. No data is deleted.",
-        (run, ct) => BatchRun.EchoEachAsync(run, name => name is ['/' or '.', ..]
-            ? ResetPathAsync(run, name, ct)
-            : ResetAsync(run, name, ct)))
+        (cli, ct) => BatchRun.EchoEachAsync(cli, name => name is ['/' or '.', ..]
+            ? ResetPathAsync(cli, name, ct)
+            : ResetAsync(cli, name, ct)))
     {
         Examples =
         [
@@ -55,30 +55,30 @@ internal static class VolumeChanges
         ],
     };
 
-    private static async Task ResetAsync(Invocation run, string name, CancellationToken ct)
+    private static async Task ResetAsync(Invocation cli, string name, CancellationToken ct)
     {
-        await run.Api.ResetVolumeAsync(name, run.Text("--node"), run.Text("--copy"), ct);
-        var copies = await VolumeCalls.CopiesAsync(run.Api, name, ct);
+        await cli.Api.ResetVolumeAsync(name, cli.Text("--node"), cli.Text("--copy"), ct);
+        var copies = await VolumeCalls.CopiesAsync(cli.Api, name, ct);
         foreach (var copy in copies)
-            run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
+            cli.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (IsStaleOrIncomplete(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
-        run.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStaleOrIncomplete)));
+        cli.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStaleOrIncomplete)));
     }
 
-    private static async Task ResetPathAsync(Invocation run, string path, CancellationToken ct)
+    private static async Task ResetPathAsync(Invocation cli, string path, CancellationToken ct)
     {
-        if (run.Has("--copy"))
+        if (cli.Has("--copy"))
             throw CliException.Usage($"--copy selects a Docker volume, so it does not apply to the path {path}");
-        var bound = await run.Api.ResetPathAsync(Path.GetFullPath(path, run.Context.Folder), run.Text("--node"), ct);
+        var bound = await cli.Api.ResetPathAsync(Path.GetFullPath(path, cli.Context.Folder), cli.Text("--node"), ct);
         foreach (var item in bound.Paths)
-            run.Error.WriteLine($"Path {item.Source} of service {item.Service} is bound to node {item.Node}");
+            cli.Error.WriteLine($"Path {item.Source} of service {item.Service} is bound to node {item.Node}");
     }
 
-    private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> PruneAsync(Invocation cli, CancellationToken ct)
     {
-        var node = await SelectedNodeIdAsync(run, ct);
+        var node = await SelectedNodeIdAsync(cli, ct);
         var listed = new List<string>();
-        foreach (var volume in await run.Api.ListVolumesAsync(null, ct))
+        foreach (var volume in await cli.Api.ListVolumesAsync(null, ct))
         {
             var stale = volume.Copies.Where(
                 copy => copy.State == VolumeCopyDto.Stale && (node is null || copy.NodeId == node)).ToList();
@@ -88,58 +88,58 @@ internal static class VolumeChanges
             var current = volume.Copies
                 .Where(copy => !IsStaleOrIncomplete(copy) && copy.State != VolumeCopyDto.Removing).ToList();
             if (volume.Copies.Any(copy => copy.Operation is not null))
-                run.Error.WriteLine($"Skipped volume {volume.Name}: an operation on it is in progress.");
+                cli.Error.WriteLine($"Skipped volume {volume.Name}: an operation on it is in progress.");
             else if (current.Count == 0 || current.Exists(
                 copy => copy.State == VolumeCopyDto.Missing || copy.NodeState is not ("ready" or "drained")))
-                run.Error.WriteLine($"Skipped volume {volume.Name}: its current copy is missing or unreachable.");
-            else if (run.IsOn("--force"))
-                await RemoveAsync(run, volume.Name, onlyStale: true, incomplete: null, ct);
+                cli.Error.WriteLine($"Skipped volume {volume.Name}: its current copy is missing or unreachable.");
+            else if (cli.IsOn("--force"))
+                await RemoveAsync(cli, volume.Name, onlyStale: true, incomplete: null, ct);
             else
                 listed.AddRange(
                     stale.Select(copy => $"{volume.Name}: Docker volume {copy.EngineName} on node {copy.Node}"));
         }
-        listed.ForEach(run.Out.WriteLine);
+        listed.ForEach(cli.Out.WriteLine);
         if (listed.Count > 0)
-            run.Error.WriteLine("Nothing was deleted. To delete these copies, add --force.");
+            cli.Error.WriteLine("Nothing was deleted. To delete these copies, add --force.");
         return ExitCode.Ok;
     }
 
     private static bool IsStaleOrIncomplete(VolumeCopyDto copy) =>
         copy.State is VolumeCopyDto.Stale or VolumeCopyDto.Incomplete;
 
-    private static async Task<string?> SelectedNodeIdAsync(Invocation run, CancellationToken ct) =>
-        run.Text("--node") is { } given ? (await NameSearch.NodeAsync(run, given, ct)).Id : null;
+    private static async Task<string?> SelectedNodeIdAsync(Invocation cli, CancellationToken ct) =>
+        cli.Text("--node") is { } given ? (await NameSearch.NodeAsync(cli, given, ct)).Id : null;
 
     private static async Task RemoveAsync(
-        Invocation run, string name, bool onlyStale, string? incomplete, CancellationToken ct)
+        Invocation cli, string name, bool onlyStale, string? incomplete, CancellationToken ct)
     {
-        var node = await SelectedNodeIdAsync(run, ct);
-        var volume = await VolumeCalls.FindAsync(run.Api, name, ct);
+        var node = await SelectedNodeIdAsync(cli, ct);
+        var volume = await VolumeCalls.FindAsync(cli.Api, name, ct);
         var targets = (volume?.Copies ?? [])
             .Where(copy => node is null || copy.NodeId == node)
             .Where(copy => incomplete is not null
                 ? copy.State == VolumeCopyDto.Incomplete && copy.EngineName == incomplete
                 : !onlyStale || copy.State == VolumeCopyDto.Stale)
             .Select(copy => copy.Id).ToHashSet();
-        if (targets.Count == 0 && run.IsOn("--force"))
+        if (targets.Count == 0 && cli.IsOn("--force"))
             return;
         // Check this here, because managers before 0.3 have no incomplete copies and would ignore --copy.
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");
-        await run.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, run.IsOn("--force") && !onlyStale, ct);
-        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine);
+        await cli.Api.RemoveVolumeAsync(name, node, onlyStale, incomplete, cli.IsOn("--force") && !onlyStale, ct);
+        var poller = new Poller(cli.Context.Clock, PollInterval, cli.Error.WriteLine);
         await poller.UntilAsync(async () =>
         {
-            var remaining = (await VolumeCalls.CopiesAsync(run.Api, name, ct)).Where(copy => targets.Contains(copy.Id))
+            var remaining = (await VolumeCalls.CopiesAsync(cli.Api, name, ct)).Where(copy => targets.Contains(copy.Id))
                 .ToList();
             if (remaining.Find(copy => copy.State != VolumeCopyDto.Removing) is { } kept)
                 throw new CliException(ExitCode.Failed, kept.Warning ?? $"volume {name} was not removed", null, null);
             if (remaining.Find(copy => copy.NodeState != "down") is not { } pending)
             {
-                remaining.ForEach(copy => run.Error.WriteLine(
+                remaining.ForEach(copy => cli.Error.WriteLine(
                     $"Warning: node {copy.Node} is down. It will delete volume {name} when it returns."));
-                run.Out.WriteLine(name);
+                cli.Out.WriteLine(name);
                 return true;
             }
             if (poller.ObservedTime > RemovalTimeout)

@@ -18,28 +18,28 @@ internal static class VolumeListing
     };
 
     public static CliCommand BuildInspect() => new(
-        "volume inspect", "Show the details of volumes.", (run, ct) => InspectRun.ShowAsync(
-            run,
-            name => NameSearch.WithHintAsync(run, VolumeClient.Kind, name, run.Api.InspectVolumeAsync, ct),
-            volume => Write(run, volume)))
+        "volume inspect", "Show the details of volumes.", (cli, ct) => InspectRun.ShowAsync(
+            cli,
+            name => NameSearch.WithHintAsync(cli, VolumeClient.Kind, name, cli.Api.InspectVolumeAsync, ct),
+            volume => Write(cli, volume)))
     {
         Examples = ["swarmnet volume inspect --pretty shop_data"],
         Names = VolumeClient.Kind,
         Flags = InspectRun.Flags("{{.Node}}"),
     };
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        var volumes = (await run.Api.ListVolumesAsync(run.Text("--node"), ct))
+        var volumes = (await cli.Api.ListVolumesAsync(cli.Text("--node"), ct))
             .OrderBy(volume => volume.Name, NaturalOrder.Instance).ToList();
         var hasBackups = volumes.Exists(volume => volume.Backup is not null);
         var shown = hasBackups ? [.. DefaultColumns, "LastBackup"] : DefaultColumns;
-        if (run.IsOn("--quiet"))
-            volumes.ForEach(volume => run.Out.WriteLine(volume.Name));
+        if (cli.IsOn("--quiet"))
+            volumes.ForEach(volume => cli.Out.WriteLine(volume.Name));
         else
-            new ListView<Row>(Columns(run.Now), shown).Write(
-                run.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
-                run.Text("--format"));
+            new ListView<Row>(Columns(cli.Now), shown).Write(
+                cli.Out, [.. volumes.SelectMany(volume => volume.Copies, (volume, copy) => new Row(volume, copy))],
+                cli.Text("--format"));
         return ExitCode.Ok;
     }
 
@@ -56,12 +56,12 @@ internal static class VolumeListing
         new("CreatedAt", "CREATED", row => Ages.Ago(row.Copy.CreatedAt, now)),
     ];
 
-    private static void Write(Invocation run, ClusterVolumeDto volume)
+    private static void Write(Invocation cli, ClusterVolumeDto volume)
     {
-        var text = new PrettyText(run.Out);
+        var text = new PrettyText(cli.Out);
         text.Line("Name", volume.Name);
         text.Line("Move", volume.Move is { } move ? MoveWatcher.StateOf(move) : null);
-        text.Line("Last backup", BackupReport.Summary(volume.Backup, run.Now));
+        text.Line("Last backup", BackupReport.Summary(volume.Backup, cli.Now));
         foreach (var copy in volume.Copies)
         {
             text.Line("Node", $"{copy.Node} ({copy.NodeState})");
@@ -70,7 +70,7 @@ internal static class VolumeListing
             text.Line("Docker volume", copy.EngineName, depth: 1);
             text.List("Data of", copy.Slots, depth: 1);
             text.List("Used by", copy.UsedBy, depth: 1);
-            text.Line("Created", Ages.Ago(copy.CreatedAt, run.Now), depth: 1);
+            text.Line("Created", Ages.Ago(copy.CreatedAt, cli.Now), depth: 1);
             text.Line("Warning", copy.Warning, depth: 1);
         }
     }

@@ -21,46 +21,46 @@ internal static class VolumeMoveCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var (name, cancels) = (run.Arguments[0], run.IsOn("--cancel"));
-        if (run.Arguments.Count != (cancels ? 1 : 2))
+        var (name, cancels) = (cli.Arguments[0], cli.IsOn("--cancel"));
+        if (cli.Arguments.Count != (cancels ? 1 : 2))
             throw CliException.Usage(cancels ? "--cancel takes only the volume's name" : "the target node is missing");
         var move = cancels
-            ? await run.Api.CancelVolumeMoveAsync(name, run.Text("--from"), ct)
-            : await run.Api.MoveVolumeAsync(name, run.Arguments[1], run.Text("--from"), ct);
+            ? await cli.Api.CancelVolumeMoveAsync(name, cli.Text("--from"), ct)
+            : await cli.Api.MoveVolumeAsync(name, cli.Arguments[1], cli.Text("--from"), ct);
         if (move.Warning is not null)
-            run.Error.WriteLine($"Warning: {move.Warning}.");
+            cli.Error.WriteLine($"Warning: {move.Warning}.");
         if (!cancels && move.Volumes.Count > 1)
-            run.Error.WriteLine($"These volumes move too, because they share tasks with {name}: "
+            cli.Error.WriteLine($"These volumes move too, because they share tasks with {name}: "
                 + string.Join(", ", move.Volumes.Skip(1)));
-        if (!run.IsOn("--detach"))
+        if (!cli.IsOn("--detach"))
         {
-            move = await FollowAsync(run, name, move, ct);
+            move = await FollowAsync(cli, name, move, ct);
             if (move.Phase != (cancels ? VolumeMoveDto.Cancelled : VolumeMoveDto.Completed))
                 throw new CliException(ExitCode.Failed, MoveWatcher.Describe(move), null,
                     $"The volume is still on node {move.From}.");
-            run.Error.WriteLine(MoveWatcher.Describe(move));
+            cli.Error.WriteLine(MoveWatcher.Describe(move));
             if (!cancels)
-                run.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
+                cli.Error.WriteLine($"The old copy on node {move.From} is kept. To delete it: swarmnet volume rm "
                     + $"--stale {string.Join(' ', move.Volumes)}");
             if (move.Message is not null) // the data has moved, but a task has not started on it yet
                 return ExitCode.Failed;
         }
-        run.Out.WriteLine(name);
+        cli.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 
     private static async Task<VolumeMoveDto> FollowAsync(
-        Invocation run, string name, VolumeMoveDto move, CancellationToken ct)
+        Invocation cli, string name, VolumeMoveDto move, CancellationToken ct)
     {
         try
         {
-            return await new MoveWatcher(run).FollowAsync(move, ct);
+            return await new MoveWatcher(cli).FollowAsync(move, ct);
         }
         catch (Exception e) when (e is OperationCanceledException or CliException)
         {
-            run.Error.WriteLine(
+            cli.Error.WriteLine(
                 $"The move continues: see swarmnet volume ls. To cancel it: swarmnet volume move --cancel {name}");
             throw;
         }

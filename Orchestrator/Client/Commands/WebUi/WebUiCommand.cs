@@ -24,56 +24,56 @@ internal static class WebUiCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var createsToken = !run.IsOn("--ls") && run.List("--revoke").Count == 0;
-        if (!createsToken && (run.Text("--for") is not null || run.IsOn("--read-only")))
-            run.Error.WriteLine("Warning: --for and --read-only have no effect with --ls or --revoke");
-        if (!run.IsOn("--ls"))
-            ListOutput.WarnOfUnusedFlags(run);
-        foreach (var id in run.List("--revoke"))
+        var createsToken = !cli.IsOn("--ls") && cli.List("--revoke").Count == 0;
+        if (!createsToken && (cli.Text("--for") is not null || cli.IsOn("--read-only")))
+            cli.Error.WriteLine("Warning: --for and --read-only have no effect with --ls or --revoke");
+        if (!cli.IsOn("--ls"))
+            ListOutput.WarnOfUnusedFlags(cli);
+        foreach (var id in cli.List("--revoke"))
         {
-            await run.Api.RevokeTokenAsync(id, ct);
-            run.Out.WriteLine(id);
+            await cli.Api.RevokeTokenAsync(id, ct);
+            cli.Out.WriteLine(id);
         }
-        if (run.IsOn("--ls"))
-            await ListAsync(run, ct);
+        if (cli.IsOn("--ls"))
+            await ListAsync(cli, ct);
         else if (createsToken)
-            await OpenAsync(run, ct);
+            await OpenAsync(cli, ct);
         return ExitCode.Ok;
     }
 
-    private static async Task ListAsync(Invocation run, CancellationToken ct) => new ListView<PageTokenDto>(
+    private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<PageTokenDto>(
         [
             new("ID", "ID", token => token.Id),
             new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
-            new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, run.Now)),
-            new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - run.Now).ToLowerInvariant()),
+            new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, cli.Now)),
+            new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - cli.Now).ToLowerInvariant()),
         ], ["ID", "May", "CreatedAt", "ExpiresAt"])
-        .Write(run, await run.Api.ListTokensAsync(ct), token => token.Id);
+        .Write(cli, await cli.Api.ListTokensAsync(ct), token => token.Id);
 
-    private static async Task OpenAsync(Invocation run, CancellationToken ct)
+    private static async Task OpenAsync(Invocation cli, CancellationToken ct)
     {
-        var isReadOnly = run.IsOn("--read-only");
-        var token = await run.Api.CreateTokenAsync(new PageTokenRequestDto
+        var isReadOnly = cli.IsOn("--read-only");
+        var token = await cli.Api.CreateTokenAsync(new PageTokenRequestDto
         {
-            Seconds = run.Parse("--for", ParseSeconds) ?? 0,
+            Seconds = cli.Parse("--for", ParseSeconds) ?? 0,
             LooksOnly = isReadOnly,
         }, ct);
         var address = token.Address!;
-        var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenInBrowser(address);
-        run.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
+        var isOpen = cli.Context.OutIsTerminal && !cli.IsOn("--no-open") && cli.Context.OpenInBrowser(address);
+        cli.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
             + $"can {(isReadOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
-        run.Error.WriteLine();
-        await run.Error.FlushAsync(ct);
-        run.Out.WriteLine(address);
-        await run.Out.FlushAsync(ct);
+        cli.Error.WriteLine();
+        await cli.Error.FlushAsync(ct);
+        cli.Out.WriteLine(address);
+        await cli.Out.FlushAsync(ct);
         if (token.Fingerprint is { } fingerprint)
-            run.Error.WriteLine(
+            cli.Error.WriteLine(
                 $"\nThe browser will warn about an untrusted certificate. SHA-256 fingerprint:\n{fingerprint}");
-        if (PortToForward(run, address) is { } port)
-            run.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
-                + $"    ssh -L {port}:127.0.0.1:{port} {run.Context.SshDestination()}");
+        if (PortToForward(cli, address) is { } port)
+            cli.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
+                + $"    ssh -L {port}:127.0.0.1:{port} {cli.Context.SshDestination()}");
     }
 
     /// <summary>Rejects 0, which the API would treat as the default lifetime.</summary>
@@ -81,7 +81,7 @@ internal static class WebUiCommand
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
             ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
-    private static string? PortToForward(Invocation run, string address) =>
-        !string.IsNullOrEmpty(run.Context.Variable("SSH_CONNECTION"))
+    private static string? PortToForward(Invocation cli, string address) =>
+        !string.IsNullOrEmpty(cli.Context.Variable("SSH_CONNECTION"))
             && new Uri(address) is { IsLoopback: true } uri ? Numbers.Text((ulong)uri.Port) : null;
 }

@@ -28,50 +28,50 @@ internal static class DeployWebhookCommand
         ],
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var (lists, removes) = (run.IsOn("--ls"), run.IsOn("--rm"));
+        var (lists, removes) = (cli.IsOn("--ls"), cli.IsOn("--rm"));
         if (lists && removes)
             throw CliException.Usage("--ls and --rm cannot be used together", InCommand);
         if (!lists)
-            ListOutput.WarnOfUnusedFlags(run);
+            ListOutput.WarnOfUnusedFlags(cli);
         if (removes)
-            return run.Arguments.Count > 0
-                ? BatchRun.EchoEachAsync(run, id => run.Api.RemoveDeployWebhookAsync(id, ct))
+            return cli.Arguments.Count > 0
+                ? BatchRun.EchoEachAsync(cli, id => cli.Api.RemoveDeployWebhookAsync(id, ct))
                 : throw CliException.Usage(
                     "--rm requires a webhook id", InCommand, "List ids: swarmnet service webhook --ls");
-        if (run.Arguments.Count > 1 || (run.Arguments.Count == 0 && !lists))
+        if (cli.Arguments.Count > 1 || (cli.Arguments.Count == 0 && !lists))
             throw CliException.Usage("specify exactly one service", InCommand, "swarmnet service webhook SERVICE");
-        return lists ? ListAsync(run, ct) : CreateAsync(run, ct);
+        return lists ? ListAsync(cli, ct) : CreateAsync(cli, ct);
     }
 
     private const string InCommand = "in \"swarmnet service webhook\"";
 
-    private static async Task<int> CreateAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> CreateAsync(Invocation cli, CancellationToken ct)
     {
-        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
-        var hook = await run.Api.CreateDeployWebhookAsync(service.Id, ct);
-        run.Error.WriteLine($"Anyone who posts to this URL can update {hook.ServiceName}. It is shown only once:");
-        await run.Error.FlushAsync(ct);
-        run.Out.WriteLine(hook.Address + hook.Path);
-        if (hook.Address is null)
-            run.Error.WriteLine("This manager has no webhook listener. Use this path on a manager started with "
+        var service = await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct);
+        var webhook = await cli.Api.CreateDeployWebhookAsync(service.Id, ct);
+        cli.Error.WriteLine($"Anyone who posts to this URL can update {webhook.ServiceName}. It is shown only once:");
+        await cli.Error.FlushAsync(ct);
+        cli.Out.WriteLine(webhook.Address + webhook.Path);
+        if (webhook.Address is null)
+            cli.Error.WriteLine("This manager has no webhook listener. Use this path on a manager started with "
                 + "--hook-addr IP:PORT.");
         return ExitCode.Ok;
     }
 
-    private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> ListAsync(Invocation cli, CancellationToken ct)
     {
-        var service = run.Arguments.Count > 0 ? (await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id : null;
-        var hooks = await run.Api.ListDeployWebhooksAsync(service, ct);
-        new ListView<ServiceHookDto>(Columns(run.Now), Shown).Write(run, hooks, hook => hook.Id);
+        var service = cli.Arguments.Count > 0 ? (await NameSearch.ServiceAsync(cli, cli.Arguments[0], ct)).Id : null;
+        var webhooks = await cli.Api.ListDeployWebhooksAsync(service, ct);
+        new ListView<ServiceHookDto>(Columns(cli.Now), Shown).Write(cli, webhooks, webhook => webhook.Id);
         return ExitCode.Ok;
     }
 
     private static Column<ServiceHookDto>[] Columns(DateTimeOffset now) =>
     [
-        new("ID", "ID", hook => hook.Id),
-        new("Service", "SERVICE", hook => hook.ServiceName),
-        new("CreatedAt", "CREATED", hook => Ages.Ago(hook.CreatedAt, now)),
+        new("ID", "ID", webhook => webhook.Id),
+        new("Service", "SERVICE", webhook => webhook.ServiceName),
+        new("CreatedAt", "CREATED", webhook => Ages.Ago(webhook.CreatedAt, now)),
     ];
 }

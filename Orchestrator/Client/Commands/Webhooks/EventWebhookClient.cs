@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Webhooks;
 internal static class EventWebhookClient
 {
     public static ArgumentKind Kind { get; } = new("webhook", async (api, ct) =>
-        (await api.ListEventWebhooksAsync(ct)).Select(hook => hook.Spec.Name ?? hook.Id));
+        (await api.ListEventWebhooksAsync(ct)).Select(webhook => webhook.Spec.Name ?? webhook.Id));
 
     public static Task<IReadOnlyList<HookDto>> ListEventWebhooksAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync("/hooks", () => WireJson.Default.IReadOnlyListHookDto, ct);

@@ -37,60 +37,60 @@ internal static class EventWebhookCreate
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        if (run.Text("--url") is not { Length: > 0 } url)
+        if (cli.Text("--url") is not { Length: > 0 } url)
             throw CliException.Usage("--url is required", "in \"swarmnet webhook create\"");
         var request = new HookSpecDto
         {
-            Name = run.Arguments[0],
+            Name = cli.Arguments[0],
             Url = url,
-            Events = run.List("--event"),
-            Filters = [.. run.Filters().Select(filter => $"{filter.Key}={filter.Value}")],
-            Secret = Read(run, "--secret-file"),
-            AllowLocal = run.IsOn("--allow-local"),
-            Payload = run.Choice("--payload", "cloudevents", "slack"),
-            Nats = NatsOf(run),
-            Heartbeat = run.Parse("--heartbeat", DurationSyntax.ParseNanoseconds),
+            Events = cli.List("--event"),
+            Filters = [.. cli.Filters().Select(filter => $"{filter.Key}={filter.Value}")],
+            Secret = Read(cli, "--secret-file"),
+            AllowLocal = cli.IsOn("--allow-local"),
+            Payload = cli.Choice("--payload", "cloudevents", "slack"),
+            Nats = NatsOf(cli),
+            Heartbeat = cli.Parse("--heartbeat", DurationSyntax.ParseNanoseconds),
         };
         if (request.Heartbeat is not null)
-            await run.Api.RequireFormatAsync(Formats.Version05, "heartbeats", ct);
+            await cli.Api.RequireFormatAsync(Formats.Version05, "heartbeats", ct);
         if (request.Payload == "slack" || request.Nats is not null
             || url.ToLowerInvariant().Split("://")[0] is "nats" or "tls" or "plugin")
-            await run.Api.RequireFormatAsync(Formats.Plugins, "webhooks for NATS, Slack and plugins", ct);
-        var response = await run.Api.CreateEventWebhookAsync(request, ct);
+            await cli.Api.RequireFormatAsync(Formats.Plugins, "webhooks for NATS, Slack and plugins", ct);
+        var response = await cli.Api.CreateEventWebhookAsync(request, ct);
         if (response.Secret is null)
         {
-            run.Out.WriteLine(response.Id);
+            cli.Out.WriteLine(response.Id);
             return ExitCode.Ok;
         }
-        run.Error.WriteLine("The receiver uses this secret to verify request signatures. It is shown only once:");
-        await run.Error.FlushAsync(ct);
-        run.Out.WriteLine(response.Secret);
+        cli.Error.WriteLine("The receiver uses this secret to verify request signatures. It is shown only once:");
+        await cli.Error.FlushAsync(ct);
+        cli.Out.WriteLine(response.Secret);
         return ExitCode.Ok;
     }
 
-    private static HookNatsDto? NatsOf(Invocation run)
+    private static HookNatsDto? NatsOf(Invocation cli)
     {
         var nats = new HookNatsDto
         {
-            Subject = run.Text("--nats-subject"),
-            Token = Read(run, "--nats-token-file"),
-            User = run.Text("--nats-user"),
-            Password = Read(run, "--nats-password-file"),
-            Creds = Read(run, "--nats-creds-file"),
-            CaCertificate = Read(run, "--nats-ca-file"),
+            Subject = cli.Text("--nats-subject"),
+            Token = Read(cli, "--nats-token-file"),
+            User = cli.Text("--nats-user"),
+            Password = Read(cli, "--nats-password-file"),
+            Creds = Read(cli, "--nats-creds-file"),
+            CaCertificate = Read(cli, "--nats-ca-file"),
         };
         return nats == new HookNatsDto() ? null : nats;
     }
 
-    private static string? Read(Invocation run, string flag)
+    private static string? Read(Invocation cli, string flag)
     {
-        if (run.Text(flag) is not { } file)
+        if (cli.Text(flag) is not { } file)
             return null;
         try
         {
-            return TextFile.Decode(run.Context.ReadFile(file)).Trim() is { Length: > 0 } text
+            return TextFile.Decode(cli.Context.ReadFile(file)).Trim() is { Length: > 0 } text
                 ? text
                 : throw new FormatException("the file is empty");
         }

@@ -9,7 +9,7 @@ internal static class EventWebhookDeliveries
         "webhook deliveries", "Show the delivery status of a webhook's recent events.", ShowAsync)
     {
         Examples = ["swarmnet webhook deliveries alarm"],
-        OneName = EventWebhookClient.Kind,
+        NameArgument = EventWebhookClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
@@ -24,20 +24,20 @@ internal static class EventWebhookDeliveries
         Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
     };
 
-    private static Task<int> ShowAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
-        run,
-        () => NameSearch.WithHintAsync(run, EventWebhookClient.Kind, run.Arguments[0], run.Api.ListDeliveriesAsync, ct),
+    private static Task<int> ShowAsync(Invocation cli, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        cli,
+        () => NameSearch.WithHintAsync(cli, EventWebhookClient.Kind, cli.Arguments[0], cli.Api.ListDeliveriesAsync, ct),
         EventWebhookClient.ToJson, Write);
 
-    private static void Write(Invocation run, IReadOnlyList<HookDeliveryDto> all)
+    private static void Write(Invocation cli, IReadOnlyList<HookDeliveryDto> all)
     {
         var table = new TextTable();
         table.Add("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
         foreach (var item in all)
             table.Add(
-                item.Place, item.Event, item.Subject, StateOf(item, run.Now),
-                item.Tries.ToString(CultureInfo.InvariantCulture), Ages.Ago(item.LastTry, run.Now), ResponseOf(item));
-        table.WriteTo(run.Out);
+                item.Place, item.Event, item.Subject, StateOf(item, cli.Now),
+                item.Tries.ToString(CultureInfo.InvariantCulture), Ages.Ago(item.LastTry, cli.Now), ResponseOf(item));
+        table.WriteTo(cli.Out);
     }
 
     private static string StateOf(HookDeliveryDto item, DateTimeOffset now) => item.NextTry is { } next
@@ -49,18 +49,18 @@ internal static class EventWebhookDeliveries
         item.Status?.ToString(CultureInfo.InvariantCulture), item.Error,
     }.OfType<string>());
 
-    private static async Task<int> RedeliverAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RedeliverAsync(Invocation cli, CancellationToken ct)
     {
-        var (name, from) = (run.Arguments[0], run.Text("--from"));
-        var cursor = run.Arguments.Count > 1 ? run.Arguments[1] : null;
+        var (name, from) = (cli.Arguments[0], cli.Text("--from"));
+        var cursor = cli.Arguments.Count > 1 ? cli.Arguments[1] : null;
         if (cursor is null == from is null)
             throw CliException.Usage(
                 "specify either CURSOR or --from", "in \"swarmnet webhook redeliver\"",
                 $"One event: swarmnet webhook redeliver {name} CURSOR. To include all later events: --from CURSOR.\n"
                 + $"Cursors are in the PLACE column of: swarmnet webhook deliveries {name}");
-        await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, (id, token) =>
-            run.Api.RedeliverEventsAsync(id, cursor, from, token), ct);
-        run.Out.WriteLine(name);
+        await NameSearch.WithHintAsync(cli, EventWebhookClient.Kind, name, (id, token) =>
+            cli.Api.RedeliverEventsAsync(id, cursor, from, token), ct);
+        cli.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 }

@@ -12,22 +12,22 @@ internal static class EventWebhookListCommand
         Flags = [Flag.Format(), Flag.Quiet()],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, CancellationToken ct)
     {
-        var hooks = (await run.Api.ListEventWebhooksAsync(ct))
-            .OrderBy(hook => hook.Spec.Name, NaturalOrder.Instance).ToList();
-        new ListView<HookDto>(Columns(run.Now), DefaultColumns).Write(run, hooks, hook => hook.Id);
+        var webhooks = (await cli.Api.ListEventWebhooksAsync(ct))
+            .OrderBy(webhook => webhook.Spec.Name, NaturalOrder.Instance).ToList();
+        new ListView<HookDto>(Columns(cli.Now), DefaultColumns).Write(cli, webhooks, webhook => webhook.Id);
         return ExitCode.Ok;
     }
 
     private static Column<HookDto>[] Columns(DateTimeOffset now) =>
     [
-        new("ID", "ID", hook => hook.Id),
-        new("Name", "NAME", hook => hook.Spec.Name ?? ""),
-        new("Events", "EVENTS", hook => string.Join(", ", hook.Spec.Events ?? [])),
-        new("Filters", "FILTERS", hook => string.Join(", ", hook.Spec.Filters ?? [])),
-        new("Url", "URL", hook => hook.Spec.Url ?? ""),
-        new("State", "STATE", hook => hook.Problem is { } problem ? $"tries again: {problem}" : "ok"),
-        new("CreatedAt", "CREATED", hook => Ages.Ago(hook.CreatedAt, now)),
+        new("ID", "ID", webhook => webhook.Id),
+        new("Name", "NAME", webhook => webhook.Spec.Name ?? ""),
+        new("Events", "EVENTS", webhook => string.Join(", ", webhook.Spec.Events ?? [])),
+        new("Filters", "FILTERS", webhook => string.Join(", ", webhook.Spec.Filters ?? [])),
+        new("Url", "URL", webhook => webhook.Spec.Url ?? ""),
+        new("State", "STATE", webhook => webhook.Problem is { } problem ? $"tries again: {problem}" : "ok"),
+        new("CreatedAt", "CREATED", webhook => Ages.Ago(webhook.CreatedAt, now)),
     ];
 }

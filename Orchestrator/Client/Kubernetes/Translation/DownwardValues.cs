@@ -15,7 +15,7 @@ internal static class DownwardValues
             return OfPod(source["fieldRef"]["fieldPath"], workload, ns);
         return source["resourceFieldRef"].Exists
             ? OfResource(source["resourceFieldRef"], workload, container)
-            : Refuse(source, "no source is set");
+            : Reject(source, "no source is set");
     }
 
     private static string? OfPod(Field path, Workload workload, string ns) => path.Text!.Split('\'', '"') switch
@@ -32,7 +32,7 @@ internal static class DownwardValues
         ["metadata.annotations[", var key, "]"] => TemplateText.Escape(workload.PodAnnotations[key].Text ?? ""),
         ["metadata.labels"] => Lines(workload.PodLabels),
         ["metadata.annotations"] => Lines(workload.PodAnnotations.Map),
-        _ => Refuse(path, $"{Excerpt.Of(path.Text)} is not a field of the downward API"),
+        _ => Reject(path, $"{Excerpt.Of(path.Text)} is not a field of the downward API"),
     };
 
     private static string Lines(IEnumerable<KeyValuePair<string, string>> map) => TemplateText.Escape(
@@ -43,10 +43,10 @@ internal static class DownwardValues
         if (selector["containerName"].Text is { } name)
             container = Array.Find(workload.Containers, candidate => candidate["name"].Text == name);
         if (container is null)
-            return Refuse(selector["containerName"], "expected the name of a container of the pod");
+            return Reject(selector["containerName"], "expected the name of a container of the pod");
         var parts = selector["resource"].Text!.Split('.');
         if (parts is not [("limits" or "requests") and var bound, ("cpu" or "memory") and var kind])
-            return Refuse(selector["resource"], "expected limits.cpu, limits.memory, requests.cpu or requests.memory");
+            return Reject(selector["resource"], "expected limits.cpu, limits.memory, requests.cpu or requests.memory");
         var (request, limit) = ContainerResources.Amounts(container["resources"], kind);
         var scale = kind == "cpu" ? Quantity.Nano : 1;
         var divisor = Quantity.Of(selector["divisor"], scale) is > 0 and var given ? given : scale;
@@ -59,7 +59,7 @@ internal static class DownwardValues
             .ToString(CultureInfo.InvariantCulture);
     }
 
-    private static string? Refuse(Field field, string text)
+    private static string? Reject(Field field, string text)
     {
         field.Error(text);
         return null;

@@ -19,8 +19,8 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
             lines.AddRange(ApplyLabel(workload, routes, label, route => labels[route.Name].GetValueOrDefault(label)));
         if (lines.Count == 0)
             return;
-        workload.Options.Set(RouteOptions.Scoped, string.Join('\n', lines), routes[0].Field);
-        if (workload.Source.Annotations[RouteOptions.Scoped.Label] is { Exists: true } annotation)
+        workload.Options.Set(RouteOptions.Overrides, string.Join('\n', lines), routes[0].Field);
+        if (workload.Source.Annotations[RouteOptions.Overrides.Label] is { Exists: true } annotation)
             annotation.Error("would replace the options of the Ingress routes: move it to an Ingress");
     }
 
@@ -28,13 +28,13 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
     private static IEnumerable<string> ApplyLabel(
         Workload workload, IngressRoute[] routes, string label, Func<IngressRoute, string?> valueOf)
     {
-        if (label == RouteOptions.Scoped.Label)
+        if (label == RouteOptions.Overrides.Label)
             return routes.Select(valueOf).OfType<string>().Distinct();
         var first = routes[0];
         if (Array.Find(routes, route => valueOf(route) != valueOf(first)) is not { } other)
             workload.Options.Labels[label] = valueOf(first)!;
         else if (Array.Find(RouteOptions.PerRoute, option => option.Label == label) is { } option)
-            return ScopedOptionsOf(option, routes, valueOf).Select(item => item.ToString());
+            return OverridesOf(option, routes, valueOf).Select(item => item.ToString());
         else if (label == HttpOptions.RateLimit.Label)
             other.Field.Warn($"the rate limit has no effect unless all routes to {workload.Source.Name} have it");
         else
@@ -47,7 +47,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
     /// Emits the option for each route that differs from its parent path. The gateway inherits options from a shorter
     /// path and an Ingress does not, so an inherited value is reset where needed.
     /// </summary>
-    private static IEnumerable<ScopedOption> ScopedOptionsOf(
+    private static IEnumerable<RouteOverride> OverridesOf(
         ServiceOption option, IngressRoute[] routes, Func<IngressRoute, string?> valueOf)
     {
         var restrictsAccess = option == GatewayOptions.BasicAuth || option == GatewayOptions.AllowedClients
@@ -65,15 +65,15 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
             // value, because the inherited items would otherwise stay.
             var hasItemPerLine = option.Type.AllowsCommas;
             if (inherited is not null && (value is null || hasItemPerLine))
-                yield return new ScopedOption(route.Host, route.Path, option, null);
+                yield return new RouteOverride(route.Host, route.Path, option, null);
             var texts = OptionTypes.SplitItems(value ?? "", allowsCommas: true);
             foreach (var text in hasItemPerLine || value is null ? texts : [string.Join(',', texts)])
-                yield return new ScopedOption(route.Host, route.Path, option, text);
+                yield return new RouteOverride(route.Host, route.Path, option, text);
         }
     }
 
     private static IngressRoute? ParentOf(IngressRoute route, IngressRoute[] routes) => routes
-        .Where(other => other.Name != route.Name && ScopedOptions.IsUnder(route.Name, other.Name))
+        .Where(other => other.Name != route.Name && RouteOverrides.IsUnder(route.Name, other.Name))
         .MaxBy(other => other.Name.Length);
 
     private Dictionary<string, string> LabelsOf(IngressRoute route, bool allStripPrefix)
@@ -102,7 +102,7 @@ internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> al
             return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{authPath}";
 
         // An application must not be its own auth server: if it returns 200 for every path, it approves every request.
-        var authRoute = allRoutesByHost[host].Where(other => ScopedOptions.IsUnder(authPath.Split('?')[0], other.Path))
+        var authRoute = allRoutesByHost[host].Where(other => RouteOverrides.IsUnder(authPath.Split('?')[0], other.Path))
             .MaxBy(other => other.Path.Length);
         if (authRoute is null || authRoute.Name == route.Host
             || (authRoute.Backend, authRoute.Port) == (route.Backend, route.Port))

@@ -65,7 +65,7 @@ internal static class ServicePod
     private static PodContainerDto Plan(ComposePodContainer container, string? builtImage, Stack stack)
     {
         var (service, deployment) = (container.Service, new ServiceDeployment(container.Service));
-        RefuseTaskKeys(container, deployment.Section);
+        RejectTaskKeys(container, deployment.Section);
         var (spec, options) = ServicePlanner.Container(container.Key, service, stack);
         var labels = deployment.Labels ?? ImmutableSortedDictionary<string, string>.Empty;
         foreach (var label in labels.Keys.Where(label => !PerContainerOptions.Contains(label)))
@@ -75,7 +75,7 @@ internal static class ServicePod
                 $"only the image of {container.Owner} can be built: use that image, or build "
                 + "this one with docker and send it with swarmnet image push");
         if (container.Kind == PodContainerDto.Init)
-            RefuseSidecarOnlyKeys(service, spec);
+            RejectSidecarOnlyKeys(service, spec);
         options = options.SetItems(labels);
         var planned = new PodContainerDto
         {
@@ -91,7 +91,7 @@ internal static class ServicePod
     }
 
     /// <summary>Rejects task-level keys, except values that give the same behavior under Docker Compose.</summary>
-    private static void RefuseTaskKeys(ComposePodContainer container, Section deploy)
+    private static void RejectTaskKeys(ComposePodContainer container, Section deploy)
     {
         var service = container.Service;
         foreach (var key in TaskKeys.Where(service.Has))
@@ -105,7 +105,7 @@ internal static class ServicePod
             service.Error("restart", Misplaced(container));
     }
 
-    private static void RefuseSidecarOnlyKeys(Section init, ContainerSpecDto spec)
+    private static void RejectSidecarOnlyKeys(Section init, ContainerSpecDto spec)
     {
         const string Problem = "does not apply to an init container: remove it, or use kind: sidecar";
         if (spec.Healthcheck?.Test is [not "NONE", ..])

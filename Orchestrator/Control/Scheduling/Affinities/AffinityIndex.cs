@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Scheduling.Affinities;
 /// <summary>Finds the nodes that match an affinity to a service, task or image, as for Kubernetes' pod (anti-)affinity.
 /// Tasks placed earlier in this scheduler pass count too. A node is an index into the candidate table.</summary>
 /// <param name="state">the view of one namespace</param>
-internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
+internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, CyclePlacements placed)
 {
     private readonly Dictionary<string, ILookup<string, int>> _nodesByDomain = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ImmutableArray<ServiceId>> _servicesByAffinity = new(StringComparer.Ordinal);
@@ -86,7 +86,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     /// <param name="includeLost">includes lost nodes, where replaced tasks may still be running</param>
     private IEnumerable<int> NodesOf(ServiceId service, bool includeLost) => state.TaskCountsByNode(service)
-        .Select(usage => table.Find(usage.Key)).OfType<Candidate>()
+        .Select(allocated => table.Find(allocated.Key)).OfType<Candidate>()
         .Where(candidate => includeLost || candidate.Node.IsReady || HasDesiredTask(service, candidate))
         .Select(candidate => candidate.Index)
         .Concat(placed.Of(service).Select(placement => placement.Node));

@@ -10,15 +10,15 @@ public sealed class Explainer
 {
     private readonly StateSnapshot _state;
     private readonly CandidateTable _table;
-    private readonly SchedulingRun _run;
+    private readonly SchedulingCycle _cycle;
 
     /// <param name="now">the end of the window for recent task failures</param>
     public Explainer(StateSnapshot state, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        state = state.Unscoped; // all namespaces compete for the nodes
+        state = state.AllNamespaces; // all namespaces compete for the nodes
         (_state, _table) = (state, new CandidateTable(state, usage));
-        var networks = new RunNetworks(state, new TaskAddresses(state));
-        _run = new SchedulingRun(state, networks, new NodePools(_table), now, seed: 0);
+        var networks = new CycleNetworks(state, new TaskAddresses(state));
+        _cycle = new SchedulingCycle(state, networks, new RankingCache(_table), now, seed: 0);
     }
 
     /// <summary>Explains the placement of this revision's next task.</summary>
@@ -36,12 +36,12 @@ public sealed class Explainer
             else
                 rejectedBy.Add(filter, [candidate]);
         var counts = rejectedBy.ToDictionary(pair => pair.Key, pair => pair.Value.Count);
-        var ordered = FittingOrder.Of(group, feasible);
+        var ordered = EligibleOrder.Of(group, feasible);
         return new Explanation
         {
             Strategy = group.Request.Strategy,
             SpreadOver = [.. group.Request.SpreadKeys.Select(attribute => attribute.Key)],
-            TaskUsage = group.Request.Demand is { IsMeasured: true, Expected: var used }
+            TaskUsage = group.Request.Estimate is { IsMeasured: true, Expected: var used }
                 ? new((double)used.Cpu / LoadVector.Core, used.Memory, used.In, used.Out)
                 : null,
             Nodes = _table.Count,
@@ -49,11 +49,11 @@ public sealed class Explainer
             Tied = CountTied(group, ordered),
             Best = [.. ordered.Take(Explanation.MaxEligibleShown)
                 .Select(node => new EligibleNode(node.Candidate.Node, node.ScoreIn(group)))],
-            Rejections = [.. RefusalReason.ByCount(counts)
-                .Select(count => RefusalsOf(group, count.Key, rejectedBy[count.Key]))],
+            Rejections = [.. UnschedulableReason.ByCount(counts)
+                .Select(count => RejectionsOf(group, count.Key, rejectedBy[count.Key]))],
             Reason = ordered.Count > 0 ? ""
-                : group.Data.Required.IsEmpty ? RefusalReason.Of(group, counts).Text
-                : group.Data.ExplainRefusal(group, _table).Text,
+                : group.Locality.Required.IsEmpty ? UnschedulableReason.Of(group, counts).Text
+                : group.Locality.ExplainRejection(group, _table).Text,
         };
     }
 
@@ -63,8 +63,8 @@ public sealed class Explainer
         var group = GroupFor(revision, task);
         var candidate = _table.Find(node.Key)!;
         if (NodeFilters.All.FirstFailing(group, candidate) is { } filter)
-            return RefusalOf(group, filter, candidate);
-        return new EligibleNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
+            return RejectionOf(group, filter, candidate);
+        return new EligibleNode(node, new EligibleCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
     }
 
     /// <summary>Whether the task's node would accept it as a new task; null if it has no node.</summary>
@@ -79,32 +79,32 @@ public sealed class Explainer
     }
 
     /// <summary>Per-node state for the next task, which may use the resources kept for the task it replaces.</summary>
-    private GroupNodes GroupFor(ServiceRevision revision, ServiceTask? task)
+    private TaskGroupContext GroupFor(ServiceRevision revision, ServiceTask? task)
     {
-        _run.Retained.ReleaseFor(revision.ServiceId, static _ => true);
-        var group = _run.GroupFor(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
+        _cycle.Retained.ReleaseFor(revision.ServiceId, static _ => true);
+        var group = _cycle.GroupFor(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
             return group;
         task ??= _state.TasksOf(revision.ServiceId).Values
-            .Where(t => t.Revision == revision.Number && _state.IsUnplaced(t)).MinBy(t => t.Slot)
+            .Where(t => t.Revision == revision.Number && _state.IsUnscheduled(t)).MinBy(t => t.Slot)
             ?? new ServiceTask { Id = default, ServiceId = revision.ServiceId, Revision = revision.Number, Slot = 1 };
-        if (!revision.Spec.Mode.IsPerNode || task.PinnedNode is not null)
-            group.Data = _run.Volumes.Locate(task);
+        if (!revision.Spec.Mode.IsGlobal || task.PinnedNode is not null)
+            group.Locality = _cycle.Volumes.Locate(task);
         return group;
     }
 
-    private static int CountTied(GroupNodes group, List<FittingCandidate> ordered)
+    private static int CountTied(TaskGroupContext group, List<EligibleCandidate> ordered)
     {
         if (group.Request.Strategy != SchedulingStrategy.Random)
             return Math.Min(1, ordered.Count);
         return ordered.TakeWhile(node => node.Rank.SoftViolations == ordered[0].Rank.SoftViolations).Count();
     }
 
-    private static FilterRejections RefusalsOf(GroupNodes group, NodeFilter filter, List<Candidate> nodes) => new(
-        filter.Name, nodes.Count, filter.Explain(group, nodes.Count), RefusalReason.DescribeWakes(filter.Wakes),
-        [.. nodes.Take(Explanation.MaxRejectedShown).Select(node => RefusalOf(group, filter, node))]);
+    private static FilterRejections RejectionsOf(TaskGroupContext group, NodeFilter filter, List<Candidate> nodes) => new(
+        filter.Name, nodes.Count, filter.Explain(group, nodes.Count), UnschedulableReason.DescribeEvents(filter.RequeueOn),
+        [.. nodes.Take(Explanation.MaxRejectedShown).Select(node => RejectionOf(group, filter, node))]);
 
-    private static RejectedNode RefusalOf(GroupNodes group, NodeFilter filter, Candidate candidate)
+    private static RejectedNode RejectionOf(TaskGroupContext group, NodeFilter filter, Candidate candidate)
     {
         var detail = filter.Detail(group, candidate);
         return new RejectedNode(candidate.Node, filter.Name, detail.Problem, detail.Remedy);

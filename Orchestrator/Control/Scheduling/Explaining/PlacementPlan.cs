@@ -39,9 +39,9 @@ public sealed record PlacementPlan(
     private static IEnumerable<ServiceTask> TasksOf(StateSnapshot state, Service service, DateTimeOffset now)
     {
         var mode = service.Spec.Mode;
-        if (mode.IsPerNode)
+        if (mode.IsGlobal)
             return state.Nodes.Values
-                .Where(node => node.IsSchedulable && PlacementFit.RejectionOf(node, service.Spec) is null)
+                .Where(node => node.IsSchedulable && NodeEligibility.RejectionOf(node, service.Spec) is null)
                 .Select((node, at) => TaskOf(service, at + 1, now) with { Slot = 0, PinnedNode = node.Id });
         return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.Concurrency))
             .Select(slot => TaskOf(service, slot, now));
@@ -59,14 +59,14 @@ public sealed record PlacementPlan(
 
     private static Change Assign(Placed placed) => Change.Update(placed.Task with
     {
-        NodeId = placed.Node.Id, Grant = placed.Grant, Addresses = placed.Addresses,
+        NodeId = placed.Node.Id, Allocation = placed.Allocation, Addresses = placed.Addresses,
         Status = placed.Task.Status with { State = TaskState.Assigned },
     });
 
     private static StateSnapshot Apply(StateSnapshot state, IEnumerable<Change> changes)
     {
-        var next = StateStore.After(state, new Transaction { Changes = [.. changes] }, out var refusal);
-        Invariant.Require(next is not null, $"a plan's changes fit the state they are made on, but {refusal}");
+        var next = StateStore.After(state, new Transaction { Changes = [.. changes] }, out var rejection);
+        Invariant.Require(next is not null, $"a plan's changes fit the state they are made on, but {rejection}");
         return next;
     }
 }

@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 
 internal static class ResourceShortage
 {
-    public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)
+    public static RejectionDetail Of(SchedulingRequest request, Candidate candidate)
     {
         Dimension[] lacking = [.. Dimensions(request, candidate)
             .Where(item => !NodeFilters.HasRoomFor(item.Requested, item.Used, item.Capacity))];
@@ -24,13 +24,13 @@ internal static class ResourceShortage
 
     private static IEnumerable<Dimension> Dimensions(SchedulingRequest request, Candidate candidate)
     {
-        var (capacity, usage) = (candidate.Capacity, candidate.Usage);
-        yield return new("CPU", Amounts.OfCpus, request.NanoCpus, usage.NanoCpus, capacity.NanoCpus);
-        yield return new("memory", Amounts.OfBytes, request.MemoryBytes, usage.MemoryBytes, capacity.MemoryBytes);
+        var (capacity, allocated) = (candidate.Capacity, candidate.Allocated);
+        yield return new("CPU", Amounts.OfCpus, request.NanoCpus, allocated.NanoCpus, capacity.NanoCpus);
+        yield return new("memory", Amounts.OfBytes, request.MemoryBytes, allocated.MemoryBytes, capacity.MemoryBytes);
         foreach (var requested in request.Generic)
         {
-            var total = Grants.TotalOf(requested.Kind, capacity);
-            var free = Grants.FreeOf(requested.Kind, capacity, usage);
+            var total = NodeAllocator.TotalOf(requested.Kind, capacity);
+            var free = NodeAllocator.FreeOf(requested.Kind, capacity, allocated);
             yield return new(requested.Kind, Count, requested.Count, total - free, total);
         }
     }

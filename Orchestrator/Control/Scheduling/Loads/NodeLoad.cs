@@ -41,7 +41,7 @@ internal sealed class NodeLoad
     /// <summary>Set by the operator. It divides the score, so a node with a higher weight gets more load.</summary>
     public double Weight { get; }
 
-    public NodeReading Reading { get; } = new();
+    public LoadPredictor Predictor { get; } = new();
 
     /// <summary>The usage before the placements of the current scheduling run.</summary>
     public LoadVector Baseline { get; set; }
@@ -53,13 +53,13 @@ internal sealed class NodeLoad
 
     /// <summary>Uses the lower of the prediction and the latest sample, so that neither a spike nor an estimate causes
     /// a task to be moved.</summary>
-    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.LowMargin - Reading.Estimated);
+    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Predictor.LowMargin - Predictor.Estimated);
 
     /// <inheritdoc cref="LowScoreWith"/>
-    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.LowMargin - Reading.Estimated);
+    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Predictor.LowMargin - Predictor.Estimated);
 
     /// <summary>Uses the higher of the prediction and the latest sample.</summary>
-    public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Reading.HighMargin);
+    public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Predictor.HighMargin);
 
     private long ScoreOf(LoadVector used)
     {

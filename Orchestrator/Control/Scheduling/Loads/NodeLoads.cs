@@ -20,7 +20,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
-    private TaskDemands _taskEstimates = new(UsageSnapshot.Empty.Typical, default);
+    private UsageEstimator _taskEstimates = new(UsageSnapshot.Empty.Averages, default);
     private (double Cpu, double Memory, long Network)? _medianNonTaskUsage; // null if stale
     private LoadVector _minCapacity;
 
@@ -33,11 +33,11 @@ internal sealed class NodeLoads(CandidateTable table)
     /// <summary>Incremented when <see cref="ChangedNodes"/> is cleared: any load may have changed.</summary>
     public int Epoch { get; private set; }
 
-    public void BeginRun(StateSnapshot state, UsageSnapshot? usage) =>
-        (_state, _usage, IsActive) = (state.Unscoped, usage ?? UsageSnapshot.Empty, false);
+    public void BeginCycle(StateSnapshot state, UsageSnapshot? usage) =>
+        (_state, _usage, IsActive) = (state.AllNamespaces, usage ?? UsageSnapshot.Empty, false);
 
     /// <summary>Refreshes the loads once in a run, and adds the placements that the run has already made.</summary>
-    public void Activate(RunPlacements placed)
+    public void Activate(CyclePlacements placed)
     {
         if (IsActive)
             return;
@@ -51,7 +51,7 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    public TaskDemand DemandOf(SchedulingRequest request) => _taskEstimates.Of(request);
+    public UsageEstimate EstimateOf(SchedulingRequest request) => _taskEstimates.Of(request);
 
     public LoadVector ExpectedUsageOf(ServiceTask task) =>
         _taskEstimates.Measured(task.ServiceId) ?? _taskEstimates.Assumed(_state.SpecOf(task).Template);
@@ -59,7 +59,7 @@ internal sealed class NodeLoads(CandidateTable table)
     /// <summary>Null if the task is not in its node's latest report.</summary>
     public LoadVector? SampleOf(ServiceTask task) => _usage.Of(task) is { } sample ? LoadVector.Of(sample.Rates) : null;
 
-    public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used += request.Demand?.Expected
+    public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used += request.Estimate?.Expected
         ?? _taskEstimates.Measured(request.Service) ?? _taskEstimates.Assumed(request.Spec.Template);
 
     private void Refresh()
@@ -71,7 +71,7 @@ internal sealed class NodeLoads(CandidateTable table)
             ChangedNodes.Clear();
             Epoch++;
         }
-        var changed = UpdateReadings(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
+        var changed = UpdatePredictors(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
         var (hasNewEstimates, hasNewContainers) = (UpdateTaskEstimates(hasNewNodes), UpdateStandalones());
         (_lastUsage, _weights) = (_usage, weights);
         var isMedianStale = isNewSnapshot || hasNewNodes;
@@ -80,7 +80,7 @@ internal sealed class NodeLoads(CandidateTable table)
         foreach (var node in table.All)
         {
             var load = node.Load!;
-            var usesStaleMedian = isMedianStale && load.Reading.Sample is null;
+            var usesStaleMedian = isMedianStale && load.Predictor.Sample is null;
             if (hasNewEstimates || hasNewContainers || changed[node.Index] || usesStaleMedian)
                 load.Baseline = Predict(node);
             if (load.Used != load.Baseline)
@@ -95,9 +95,9 @@ internal sealed class NodeLoads(CandidateTable table)
         var smallest = hasNewNodes
             ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
             : _minCapacity;
-        var hasNewEstimates = smallest != _minCapacity || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
+        var hasNewEstimates = smallest != _minCapacity || !ReferenceEquals(_usage.Averages, _lastUsage?.Averages);
         if (hasNewEstimates)
-            (_minCapacity, _taskEstimates) = (smallest, new TaskDemands(_usage.Typical, smallest));
+            (_minCapacity, _taskEstimates) = (smallest, new UsageEstimator(_usage.Averages, smallest));
         return hasNewEstimates;
     }
 
@@ -113,7 +113,7 @@ internal sealed class NodeLoads(CandidateTable table)
     }
 
     /// <returns>for each node index, whether the node's sample or tasks have changed</returns>
-    private bool[] UpdateReadings(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
+    private bool[] UpdatePredictors(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
     {
         var changed = new bool[table.Count];
         hasNewNodes = false;
@@ -130,8 +130,8 @@ internal sealed class NodeLoads(CandidateTable table)
                 hasEntry = tasksByNode.MoveNext();
             var isNew = node.Load is null || hasNewWeights;
             var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
-            var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Reading.Sample;
-            changed[node.Index] = load.Reading.Update(sample, tasks);
+            var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Predictor.Sample;
+            changed[node.Index] = load.Predictor.Update(sample, tasks);
             hasNewNodes |= isNew;
         }
         return changed;
@@ -139,15 +139,15 @@ internal sealed class NodeLoads(CandidateTable table)
 
     private LoadVector Predict(Candidate node)
     {
-        var reading = node.Load!.Reading;
-        var used = reading.Predict(_taskEstimates, _state);
-        if (reading.Sample is null)
+        var predictor = node.Load!.Predictor;
+        var used = predictor.Predict(_taskEstimates, _state);
+        if (predictor.Sample is null)
             used += EstimateNonTaskUsage(node.Load.Capacity);
         if (_containersByNode is null)
             return used;
         // Add an estimate for each standalone container (docker run) that started too recently for the sample.
         foreach (var container in _containersByNode[node.Node.Id])
-            if (reading.Sample is null || container.Meta.CreatedAt > reading.Sample.At - NodeReading.WarmUp)
+            if (predictor.Sample is null || container.Meta.CreatedAt > predictor.Sample.At - LoadPredictor.WarmUp)
                 used += _taskEstimates.Assumed(container.Reservations);
         return used;
     }
@@ -162,11 +162,11 @@ internal sealed class NodeLoads(CandidateTable table)
     private (double Cpu, double Memory, long Network) MedianNonTaskUsage()
     {
         NodeLoad[] sampled =
-            [.. table.All.ToArray().Select(node => node.Load!).Where(load => load.Reading.Sample is not null)];
+            [.. table.All.ToArray().Select(node => node.Load!).Where(load => load.Predictor.Sample is not null)];
         return (
-            Median(load => (double)load.Reading.Background.Cpu / load.Capacity.Cpu),
-            Median(load => (double)load.Reading.Background.Memory / load.Capacity.Memory),
-            (long)Median(load => load.Reading.Background.Network));
+            Median(load => (double)load.Predictor.SystemUsage.Cpu / load.Capacity.Cpu),
+            Median(load => (double)load.Predictor.SystemUsage.Memory / load.Capacity.Memory),
+            (long)Median(load => load.Predictor.SystemUsage.Network));
 
         double Median(Func<NodeLoad, double> value) =>
             sampled.Select(value).Order().ElementAtOrDefault((sampled.Length - 1) / 2);

@@ -20,26 +20,26 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
     }
 
     /// <summary>Explains why the task cannot run on a node with its volumes, the fix, and when to retry.</summary>
-    public RefusalReason ExplainRefusal(GroupNodes group, CandidateTable table)
+    public UnschedulableReason ExplainRejection(TaskGroupContext group, CandidateTable table)
     {
         var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
         if (volume.AllowsNoNode)
-            return new($"{volume.Detail}", WakeEvents.All);
+            return new($"{volume.Detail}", RequeueEvents.All);
         // Explain the best node: one that has all volumes, if there is any.
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
         if (MissingOn(id) is { } other)
-            return new($"{volume}, but {other}: {ColocationAdvice(volume, other, id)}", WakeEvents.All);
+            return new($"{volume}, but {other}: {ColocationAdvice(volume, other, id)}", RequeueEvents.All);
         var candidate = table.Find(id.Value);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
-                + $"reset --node {rejoined} {volume.CliArguments}", WakeEvents.All);
+                + $"reset --node {rejoined} {volume.CliArguments}", RequeueEvents.All);
         if (candidate is null)
-            return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", WakeEvents.All);
-        return RefusalByFilter(volume, group, candidate);
+            return new($"{volume}, which was removed from the cluster: {volume.RelocationAdvice}", RequeueEvents.All);
+        return RejectionByFilter(volume, group, candidate);
     }
 
     /// <summary>The node has all volumes, so a scheduler filter must have rejected it.</summary>
-    private static RefusalReason RefusalByFilter(VolumeLocation volume, GroupNodes group, Candidate candidate)
+    private static UnschedulableReason RejectionByFilter(VolumeLocation volume, TaskGroupContext group, Candidate candidate)
     {
         var filter = NodeFilters.All.FirstFailing(group, candidate)!;
         var detail = filter.Detail(group, candidate);
@@ -52,7 +52,7 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
             _ => $"cannot take the task ({detail.Problem}): {detail.Remedy}",
         };
         var retryOn =
-            volume.Nodes.Length > 1 ? WakeEvents.All : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels;
+            volume.Nodes.Length > 1 ? RequeueEvents.All : filter.RequeueOn | RequeueEvents.Volumes | RequeueEvents.NodeLabels;
         return new($"{volume}, which {why}; or {volume.RelocationAdvice}", retryOn);
     }
 
@@ -97,7 +97,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
 
     public string CliArguments => EngineNames.Arguments(Name);
 
-    public RefusalDetail Detail => new(LockReason ?? ToString(), Remedy);
+    public RejectionDetail Detail => new(LockReason ?? ToString(), Remedy);
 
     private string Remedy => this switch
     {

@@ -24,7 +24,7 @@ public sealed class PathLocation(StateSnapshot state, ServiceSpec spec, HostPath
 
     /// <summary>Prefers the same host, if it has joined again as a new node.</summary>
     private Node? SuggestNode() => state.Nodes.Values
-        .Where(node => node.Id != pin.NodeId && node.IsSchedulable && PlacementFit.Allows(node, spec))
+        .Where(node => node.Id != pin.NodeId && node.IsSchedulable && NodeEligibility.Allows(node, spec))
         .MinBy(node => node.Description.Hostname != Hostname);
 
     public override string ToString() => pin.Paths.Length == 1

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Scheduling.Locality;
 /// dependent service shares another service's network or volumes, so both must run on the same node.</remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
-    private readonly VolumeDraft _draft = new(state, now); // the stored copies, plus those of this run
+    private readonly VolumeChangeSet _changeSet = new(state, now); // the stored copies, plus those of this run
     private readonly PendingReports _reports = new(state, now); // nodes yet to report after a cluster restore
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastTasks = [];
     private bool? _isAnyDumpLoading;
@@ -84,7 +84,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
         // An unconfirmed pin is ignored if its node fails the constraints, as when no node met them at deployment.
         bool IsRequired(HostPathPin pin) => policy == FailoverPolicy.Never
-            ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || PlacementFit.Allows(node, spec)
+            ? pin.IsConfirmed || state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, spec)
             : !MayAbandonDataOn(pin.NodeId);
 
         // A task fails over if its policy allows it, and it was rebalanced or cannot use the node.
@@ -94,7 +94,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     /// <summary>Rebalancing evicted the slot's last task, or a task whose network or volumes it shared.</summary>
     private bool IsRebalanced(ServiceTask task) => LastTaskOf(task) is { } last
-        && (last.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
+        && (last.Allocation?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).Append(last)
             .Any(moved => moved?.Eviction is { IsRebalancing: true });
 
     private ImmutableArray<NodeId> PreferredNodes(
@@ -121,7 +121,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private bool IsUnusable(NodeId id, ServiceTask task, ServiceSpec spec)
     {
-        if (state.Node(id) is not { } node || !PlacementFit.Allows(node, spec))
+        if (state.Node(id) is not { } node || !NodeEligibility.Allows(node, spec))
             return true;
         return VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.KeepsTask(state, node, task));
     }
@@ -131,7 +131,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     public DataLocation? BlockerOf(ServiceTask task)
     {
         var mounts = VolumeMounts.Of(state, task);
-        var lockedCopy = LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _draft, task, mounts);
+        var lockedCopy = LockedCopyOf(task, mounts) ?? DumpLoads.LoadAwaitedBy(state, _changeSet, task, mounts);
         if (lockedCopy is not null)
             return Blocked(lockedCopy.Name, VolumeLocks.ReasonOf(lockedCopy));
         foreach (var mount in mounts)
@@ -146,7 +146,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private Volume? LockedCopyOf(ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
         foreach (var mount in mounts)
-            foreach (var copy in _draft.CopiesOf(mount.Name))
+            foreach (var copy in _changeSet.CopiesOf(mount.Name))
                 if (copy is { IsActive: true, Lock.StopsTasks: true } && MayUse(task, copy))
                     return copy;
         return null;
@@ -158,7 +158,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         if (IsGlobal(task))
             return task.PinnedNode == copy.NodeId;
-        var slotCopy = _draft.OfSlot(copy.Name, state.NameOf(task));
+        var slotCopy = _changeSet.OfSlot(copy.Name, state.NameOf(task));
         return slotCopy is null || slotCopy.Id == copy.Id || MayFailOver(task);
     }
 
@@ -183,7 +183,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     public bool HasNewVolume(ServiceTask task) => state.Format >= Formats.Volumes && LastTaskOf(task) is null
         && VolumeMounts.Of(state, task).Any(
-            mount => VolumeMounts.IsLocal(mount.Mount) && _draft.CopiesOf(mount.Name).Count == 0);
+            mount => VolumeMounts.IsLocal(mount.Mount) && _changeSet.CopiesOf(mount.Name).Count == 0);
 
     /// <returns>the volume records to store in the same transaction as the task's placement</returns>
     public ImmutableArray<Volume> Bind(ServiceTask task, Node node) => state.Format < Formats.Volumes
@@ -192,11 +192,11 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 
     private Volume? Bind(ServiceTask task, VolumeMount mount, Node node)
     {
-        var volume = _draft.ActiveOn(mount.Name, node.Id);
+        var volume = _changeSet.ActiveOn(mount.Name, node.Id);
         if (volume is null && !mount.IsLocalOn(node))
             return null;
         if (VolumeMounts.SlotOf(state, task) is not { } slot) // a global task has no slot to record
-            return _draft.Put(volume ?? NewCopy(task, mount.Name, node));
+            return _changeSet.Put(volume ?? NewCopy(task, mount.Name, node));
         var policy = VolumeFailover.Of(state, task.ServiceId);
         if (LocationOf(task, mount, policy) is { Nodes.IsEmpty: false } location && !location.IsOn(node.Id))
             volume = (volume ?? FailoverCopy(task, mount.Name, node)) with
@@ -204,23 +204,23 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
                 Warning = $"task {slot}.{task.Id} fails over to node {node.Description.Hostname} without its data: "
                     + location,
             };
-        return _draft.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
+        return _changeSet.Put(WithSlot(volume ?? NewCopy(task, mount.Name, node), slot, task, mount, policy));
     }
 
     /// <summary>Assigns the copy to the slot. The first copy in use becomes bound, unless it is per node.</summary>
     private Volume WithSlot(Volume volume, string slot, ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
-        if (_draft.OfSlot(mount.Name, slot) is not null)
+        if (_changeSet.OfSlot(mount.Name, slot) is not null)
             return volume;
         var becomesBound = !IsPerNode(task, mount, policy)
-            && !_draft.CopiesOf(mount.Name).Any(copy => copy.IsBound || IsUsedBySlots(copy));
+            && !_changeSet.CopiesOf(mount.Name).Any(copy => copy.IsBound || IsUsedBySlots(copy));
         return volume with { Slots = volume.Slots.Add(slot), IsPerNode = volume.IsPerNode && !becomesBound };
     }
 
     /// <summary>Never reuses an old copy's Docker volume name, because a task must start empty after a reset.</summary>
     private Volume NewCopy(ServiceTask task, string name, Node node)
     {
-        var copies = _draft.CopiesOf(name);
+        var copies = _changeSet.CopiesOf(name);
         var volume = WithUnusedId(task, name, node) with { IsPerNode = true };
         var isTaken = copies.Any(copy => copy.NodeId == node.Id && copy.EngineName == name)
             || (copies.Any(copy => !copy.IsActive) && node.Description.Volumes?.Find(name) is not null);
@@ -230,23 +230,23 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     /// <summary>IDs derive from the task, so they can collide if a cluster restore places the task again.</summary>
     private Volume WithUnusedId(ServiceTask task, string name, Node node)
     {
-        var volume = _draft.New(name, node, task.Key);
-        while (_draft.CopiesOf(name).Any(copy => copy.Id == volume.Id || copy.Origin == volume.Id))
-            volume = _draft.New(name, node, volume.Id);
+        var volume = _changeSet.New(name, node, task.Key);
+        while (_changeSet.CopiesOf(name).Any(copy => copy.Id == volume.Id || copy.StoredDataId == volume.Id))
+            volume = _changeSet.New(name, node, volume.Id);
         return volume;
     }
 
     /// <summary>A failover reuses the node's old copy, as Swarm mode does; otherwise copies would pile up.</summary>
     private Volume FailoverCopy(ServiceTask task, string name, Node node)
     {
-        var stale = _draft.CopiesOf(name)
-            .Where(copy => copy.NodeId == node.Id && copy is { Removal: "", IsIncomplete: false, Lock: null })
+        var stale = _changeSet.CopiesOf(name)
+            .Where(copy => copy.NodeId == node.Id && copy is { RemovalId: "", IsIncomplete: false, Lock: null })
             .MaxBy(copy => copy.Meta.CreatedAt);
         if (stale is null)
             return NewCopy(task, name, node);
         // The reused data is outdated, so it gets a new data ID, and backups treat it as different data.
-        var dataId = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id;
-        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], Origin = dataId };
+        var lineageId = state.Format < Formats.Pods ? "" : WithUnusedId(task, name, node).Id;
+        return stale with { IsStale = false, IsPerNode = true, IsCreated = false, Slots = [], StoredDataId = lineageId };
     }
 
     /// <summary>Looks for the slot's own copy, then the bound copy, other slots' copies and untracked Docker volumes.
@@ -255,9 +255,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     {
         if (state.Format < Formats.Volumes)
             return LocationFromHistory(task, mount);
-        if (_draft.OfSlot(mount.Name, state.NameOf(task)) is { } own)
+        if (_changeSet.OfSlot(mount.Name, state.NameOf(task)) is { } own)
             return LocationOfCopies(mount, [own]);
-        var copies = _draft.CopiesOf(mount.Name);
+        var copies = _changeSet.CopiesOf(mount.Name);
         var followsBoundCopy = policy == FailoverPolicy.Never || !IsSharedByReplicas(task, mount);
         if (followsBoundCopy && copies.FirstOrDefault(copy => copy.IsBound) is { } bound)
             return LocationOfCopies(mount, [bound]);
@@ -285,22 +285,22 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
     private VolumeLocation LocationOfUntrackedVolume(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         var nodes = NodesByDockerVolume[mount.Name]
-            .Where(node => PlacementFit.Allows(node, state.SpecOf(task)) && !HasGlobalServiceCopy(node, mount.Name));
+            .Where(node => NodeEligibility.Allows(node, state.SpecOf(task)) && !HasGlobalServiceCopy(node, mount.Name));
         var found = new VolumeLocation(mount.Name, [.. nodes.Select(node => (node.Id, node.Description.Hostname))]);
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
     }
 
     private bool HasGlobalServiceCopy(Node node, string name) => Sharing.HasGlobalUser(name)
-        && node.Description.Volumes!.Find(name)!.Id == _draft.ActiveOn(name, node.Id)?.Id;
+        && node.Description.Volumes!.Find(name)!.Id == _changeSet.ActiveOn(name, node.Id)?.Id;
 
     /// <summary>For a task without its own copy: the nodes where the volume's other users run, or could run.</summary>
     private IEnumerable<NodeId> AlternativesFor(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (!VolumeMounts.IsLocal(mount.Mount) || IsPerNode(task, mount, policy))
             return [];
-        var active = _draft.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
+        var active = _changeSet.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
         if (active.Length == 0)
-            return Sharing.NodesFor(mount.Name, _draft);
+            return Sharing.NodesFor(mount.Name, _changeSet);
         return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
@@ -330,7 +330,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         !Dependencies.Of(spec).IsEmpty && (_isAnyDumpLoading ??= state.Volumes.Values.Any(DumpLoads.IsLoading));
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
-    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= GroupNodes.FailureThreshold
+    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= TaskGroupContext.FailureThreshold
         && state.Task(task.Restart.Replaces) is { Status.State: TaskState.Rejected } previous
         && previous.NodeId == node && previous.Revision == task.Revision;
 }

@@ -15,26 +15,26 @@ internal sealed class VolumeSharing(StateSnapshot state)
 
     /// <summary>A service with one replica mounts the volume, so the volume must exist on only one node.</summary>
     public bool HasSingleReplicaUser(string name) => _servicesByVolume[name]
-        .Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
+        .Any(service => !service.Spec.Mode.IsGlobal && AutoscaleOptions.MaxConcurrency(service.Spec) == 1);
 
-    public bool HasGlobalUser(string name) => _servicesByVolume[name].Any(service => service.Spec.Mode.IsPerNode);
+    public bool HasGlobalUser(string name) => _servicesByVolume[name].Any(service => service.Spec.Mode.IsGlobal);
 
     /// <summary>The nodes that suit all services linked to this volume by shared volumes; empty for any node.</summary>
-    /// <param name="draft">the volumes, including those that the current scheduling decision has placed</param>
-    public IEnumerable<NodeId> NodesFor(string name, VolumeDraft draft)
+    /// <param name="changeSet">the volumes, including those that the current scheduling decision has placed</param>
+    public IEnumerable<NodeId> NodesFor(string name, VolumeChangeSet changeSet)
     {
         var names = new List<string> { name };
         var services = new Dictionary<ServiceId, ServiceSpec>();
         for (var at = 0; at < names.Count; at++) // a breadth-first search over volumes and their non-global services
             foreach (var service in _servicesByVolume[names[at]])
-                if (!service.Spec.Mode.IsPerNode && services.TryAdd(service.Id, service.Spec))
+                if (!service.Spec.Mode.IsGlobal && services.TryAdd(service.Id, service.Spec))
                     names.AddRange([.. LocalVolumesOf(service).Except(names)]);
         if (services.Count < 2)
             return [];
         // A bound volume, like a local PersistentVolume, already ties all these services to its node.
-        if (names.SelectMany(draft.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)
+        if (names.SelectMany(changeSet.CopiesOf).FirstOrDefault(copy => copy.IsBound) is { } bound)
             return [bound.NodeId];
-        return state.Nodes.Values.Where(node => services.Values.All(spec => PlacementFit.Allows(node, spec)))
+        return state.Nodes.Values.Where(node => services.Values.All(spec => NodeEligibility.Allows(node, spec)))
             .Select(node => node.Id);
     }
 

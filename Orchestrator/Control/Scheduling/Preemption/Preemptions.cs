@@ -9,23 +9,23 @@ public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<Servic
 
 /// <summary>Priority preemption for one scheduler pass, as in kube-scheduler. The resources of stopping tasks count as
 /// free, so that no task is evicted needlessly. <see cref="ReserveCapacity"/> holds the freed capacity for one pending
-/// task until the pass ends. A <see cref="Candidate"/> is a node, an <see cref="Occupant"/> a task on it.</summary>
+/// task until the pass ends. A <see cref="Candidate"/> is a node, an <see cref="PlacedTask"/> a task on it.</summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
     /// <summary>Limits the reservations in one pass. The next pass handles the remaining tasks.</summary>
-    private const int MaxClaims = 64;
+    private const int MaxReservations = 64;
 
     private readonly List<Preempted> _preempted = [];
     private readonly HashSet<(Candidate Candidate, ServiceId Service)> _protected = [];
-    private readonly Dictionary<ServiceId, List<Candidate>> _claimedNodes = [];
-    private int _claimCount;
+    private readonly Dictionary<ServiceId, List<Candidate>> _reservedNodes = [];
+    private int _reservationCount;
 
     /// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API.</summary>
-    private AvailabilityGate DisruptionCheck => field ??= new(state, now);
+    private DisruptionCheck DisruptionCheck => field ??= new(state, now);
 
     public IReadOnlyList<Preempted> Planned => _preempted;
 
-    public NodeOccupants Occupants { get; } = new(state);
+    public PlacedTaskCache PlacedTasks { get; } = new(state);
 
     /// <summary>When the wait for a stopping task first times out. No event signals this timeout.</summary>
     public DateTimeOffset? Deadline { get; private set; }
@@ -35,17 +35,17 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// <returns>the pending reason for each task</returns>
     public IEnumerable<string> Preempt(Preemptor preemptor, ServiceTask[] tasks, string pendingReason)
     {
-        List<EvictionPlan> plans = _claimCount >= MaxClaims ? [] : [.. PlansFor(preemptor)];
+        List<EvictionPlan> plans = _reservationCount >= MaxReservations ? [] : [.. PlansFor(preemptor)];
         foreach (var task in tasks)
         {
-            if (_claimCount >= MaxClaims || BestOf(plans, task) is not { } best)
+            if (_reservationCount >= MaxReservations || BestOf(plans, task) is not { } best)
             {
                 yield return pendingReason;
                 continue;
             }
             Apply(preemptor, best, task,
                 $"preempted by {preemptor.Group.Request.Spec.Name}.{task.Slot} (priority {preemptor.Priority.Level})");
-            _claimCount++;
+            _reservationCount++;
             // The reservation changes this node's plan, and may rule out other nodes for the next task.
             plans.RemoveAll(plan => plan == best || !preemptor.Group.MeetsAffinities(plan.Candidate)
                 || !preemptor.Group.MeetsDependencies(plan.Candidate));
@@ -57,7 +57,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private IEnumerable<EvictionPlan> PlansFor(Preemptor preemptor) =>
         (preemptor.OnlyNode is { } only ? [only] : table.All.ToArray())
-            .Where(candidate => NodeFilters.Fixed.PassAll(preemptor.Group, candidate))
+            .Where(candidate => NodeFilters.Static.PassAll(preemptor.Group, candidate))
             .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>();
 
     /// <summary>Exempts these services' tasks on the node: a task of equal or higher priority needs them.</summary>
@@ -73,8 +73,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     {
         if (plans.Count == 0)
             return null;
-        if (plans.Find(plan => plan.Victims.IsEmpty && HasVictimsFor(plan.Candidate, task)) is { } claimed)
-            return claimed;
+        if (plans.Find(plan => plan.Victims.IsEmpty && HasVictimsFor(plan.Candidate, task)) is { } reserved)
+            return reserved;
         if (HasLivePredecessor(task))
             return plans.Where(plan => plan.Victims.IsEmpty).Min();
         var best = plans.Min()!;
@@ -87,69 +87,69 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
-        Occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.Preemptor == task.Id);
+        PlacedTasks.Of(candidate.Node).Any(placed => placed.Task.Eviction?.Preemptor == task.Id);
 
     /// <returns>null unless the group's next task fits once the node's stopping tasks have ended</returns>
-    public EvictionPlan? PlanWithoutVictims(GroupNodes group, Candidate candidate)
+    public EvictionPlan? PlanWithoutVictims(TaskGroupContext group, Candidate candidate)
     {
-        var usage = UsageWithoutStopping(candidate, static _ => true);
-        return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
+        var allocated = AllocatedWithoutStopping(candidate, static _ => true);
+        return FitsWith(allocated, group, candidate) ? new EvictionPlan(candidate, [], allocated) : null;
     }
 
     /// <summary>The node's usage without its stopping tasks. With fair-share queues, a stopping task of another
     /// namespace still counts unless it was preempted: its capacity belongs to its restart or update.</summary>
-    public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
-        UsageWithoutStopping(candidate, leaving => !preemptor.AreQueuesEnabled
-            || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
-            || leaving.Holder.Eviction?.Preemptor is not null);
+    public NodeAllocation AllocatedBeforeVictims(Preemptor preemptor, Candidate candidate) =>
+        AllocatedWithoutStopping(candidate, stopping => !preemptor.AreQueuesEnabled
+            || stopping.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
+            || stopping.Task.Eviction?.Preemptor is not null);
 
-    private NodeUsage UsageWithoutStopping(Candidate candidate, Func<Occupant, bool> isCountedAsGone) =>
-        Occupants.Of(candidate.Node).Where(occupant => occupant.StopsSoon(state, now) && isCountedAsGone(occupant))
-            .Aggregate(candidate.Usage, (usage, occupant) => occupant.SubtractFrom(usage));
+    private NodeAllocation AllocatedWithoutStopping(Candidate candidate, Func<PlacedTask, bool> isCountedAsGone) =>
+        PlacedTasks.Of(candidate.Node).Where(placed => placed.StopsSoon(state, now) && isCountedAsGone(placed))
+            .Aggregate(candidate.Allocated, (allocated, placed) => placed.SubtractFrom(allocated));
 
     /// <summary>Chooses victims on one node, preferably within the disruption budgets; null if none suffice.</summary>
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
     {
         if (PlanWithoutVictims(preemptor.Group, candidate) is { } free)
             return free;
-        Occupant[] preemptible =
-            [.. Occupants.Of(candidate.Node).Where(occupant => MayPreempt(preemptor, occupant, candidate))];
+        PlacedTask[] preemptible =
+            [.. PlacedTasks.Of(candidate.Node).Where(placed => MayPreempt(preemptor, placed, candidate))];
         if (preemptible.Length == 0)
             return null;
-        var usageBefore = UsageBeforeVictims(preemptor, candidate);
+        var allocatedBefore = AllocatedBeforeVictims(preemptor, candidate);
         var plan = PlanAmong(preemptible);
         if (plan is not null && ExceedsBudget(plan.Victims))
-            return PlanAmong([.. preemptible.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
+            return PlanAmong([.. preemptible.Where(placed => !ExceedsBudget([placed]))]) ?? plan;
         return plan;
 
-        bool Fits(NodeUsage usage) => FitsWith(usage, preemptor.Group, candidate);
+        bool Fits(NodeAllocation allocated) => FitsWith(allocated, preemptor.Group, candidate);
 
-        EvictionPlan? PlanAmong(Occupant[] occupants) => VictimSearch.Find(occupants, usageBefore, Fits) is { } victims
+        EvictionPlan? PlanAmong(PlacedTask[] placedTasks) => VictimSearch.Find(placedTasks, allocatedBefore, Fits) is { } victims
             ? new EvictionPlan(
-                candidate, victims, victims.Aggregate(usageBefore, (usage, victim) => victim.SubtractFrom(usage)))
+                candidate, victims, victims.Aggregate(allocatedBefore, (allocated, victim) => victim.SubtractFrom(allocated)))
             : null;
     }
 
-    private bool MayPreempt(Preemptor preemptor, Occupant occupant, Candidate candidate)
+    private bool MayPreempt(Preemptor preemptor, PlacedTask placed, Candidate candidate)
     {
-        if (occupant.IsStopping || occupant.Level >= preemptor.Priority.Level
-            || occupant.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
+        if (placed.IsStopping || placed.PriorityLevel >= preemptor.Priority.Level
+            || placed.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(occupant.Holder.ServiceId)
-            && DisruptionCheck.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
-            && !_protected.Contains((candidate, occupant.Holder.ServiceId));
+        return !preemptor.Needed.Contains(placed.Task.ServiceId)
+            && DisruptionCheck.ReasonToWait([placed.Task], StopCause.Preemption) is null
+            && !_protected.Contains((candidate, placed.Task.ServiceId));
     }
 
-    private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
-        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
+    private bool ExceedsBudget(ImmutableArray<PlacedTask> victims) =>
+        DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
 
     /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
-    public static bool FitsWith(NodeUsage usage, GroupNodes group, Candidate candidate)
+    public static bool FitsWith(NodeAllocation allocated, TaskGroupContext group, Candidate candidate)
     {
-        var actual = candidate.Usage;
-        candidate.Usage = usage;
+        var actual = candidate.Allocated;
+        candidate.Allocated = allocated;
         var fits = NodeFilters.Capacity.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate);
-        candidate.Usage = actual;
+        candidate.Allocated = actual;
         return fits;
     }
 
@@ -159,12 +159,12 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
         {
-            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Holder)];
+            ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Task)];
             if (StopPermit.Request(DisruptionCheck, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
             _preempted.Add(
                 new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
-            Occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
+            PlacedTasks.MarkStopping(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
         ReserveCapacity(preemptor, plan.Candidate, plan.Remaining);
@@ -174,27 +174,27 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private void UpdateDeadline(Node node)
     {
-        foreach (var leaving in Occupants.Of(node).Where(occupant => occupant.StopsSoon(state, now)))
+        foreach (var stopping in PlacedTasks.Of(node).Where(placed => placed.StopsSoon(state, now)))
         {
-            var deadline = now - leaving.Overdue(state, now);
+            var deadline = now - stopping.Overdue(state, now);
             if (Deadline is null || deadline < Deadline)
                 Deadline = deadline;
         }
     }
 
-    public void ReserveCapacity(Preemptor preemptor, Candidate candidate, NodeUsage usageAfterStops)
+    public void ReserveCapacity(Preemptor preemptor, Candidate candidate, NodeAllocation allocatedAfterStops)
     {
-        preemptor.Group.Claim(candidate, usageAfterStops);
-        table.Journal.Add(candidate.Index);
-        if (preemptor.AreQueuesEnabled && !_claimedNodes.TryAdd(preemptor.Group.Request.Service, [candidate]))
-            _claimedNodes[preemptor.Group.Request.Service].Add(candidate);
+        preemptor.Group.Reserve(candidate, allocatedAfterStops);
+        table.ChangeLog.Add(candidate.Index);
+        if (preemptor.AreQueuesEnabled && !_reservedNodes.TryAdd(preemptor.Group.Request.Service, [candidate]))
+            _reservedNodes[preemptor.Group.Request.Service].Add(candidate);
     }
 
     /// <summary>Repeats the service's earlier reservations, because fair-share queues schedule it in batches.</summary>
-    public void AddReservationsTo(GroupNodes group)
+    public void AddReservationsTo(TaskGroupContext group)
     {
-        if (_claimedNodes.TryGetValue(group.Request.Service, out var nodes))
-            nodes.ForEach(group.AddClaim);
+        if (_reservedNodes.TryGetValue(group.Request.Service, out var nodes))
+            nodes.ForEach(group.AddReservation);
     }
 
     private static string WaitingReason(EvictionPlan plan)
@@ -213,13 +213,13 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 /// priority, then the youngest victims.</summary>
 /// <param name="Victims">empty if waiting for the stopping tasks is enough</param>
 /// <param name="Remaining">the node's usage after the victims and the stopping tasks are gone</param>
-internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Remaining)
+internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<PlacedTask> Victims, NodeAllocation Remaining)
     : IComparable<EvictionPlan>
 {
-    private int TopPriority => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.Level);
+    private int TopPriority => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.PriorityLevel);
 
     private DateTimeOffset Oldest =>
-        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Holder.Meta.CreatedAt);
+        Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Task.Meta.CreatedAt);
 
     public int CompareTo(EvictionPlan? other)
     {

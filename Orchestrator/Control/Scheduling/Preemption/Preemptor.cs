@@ -2,7 +2,7 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>A group of identical unplaceable tasks that may preempt others.</summary>
 /// <param name="Needed">services that the group must be colocated with, and therefore never preempts</param>
-internal sealed record Preemptor(GroupNodes Group, Priority Priority, IReadOnlySet<ServiceId> Needed)
+internal sealed record Preemptor(TaskGroupContext Group, Priority Priority, IReadOnlySet<ServiceId> Needed)
 {
     /// <summary>The only node that the tasks may run on; null for any.</summary>
     public Candidate? OnlyNode { get; init; }

@@ -6,74 +6,74 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 internal static class VictimSearch
 {
     /// <summary>Limits the sets tried per node. Beyond it, the largest tasks are chosen greedily.</summary>
-    private const int MaxTries = 4096;
+    private const int MaxAttempts = 4096;
 
-    /// <param name="occupants">the possible victims, in eviction order</param>
-    /// <param name="usage">the node's usage with all of them</param>
+    /// <param name="placedTasks">the possible victims, in eviction order</param>
+    /// <param name="allocated">the node's usage with all of them</param>
     /// <param name="fits">whether the pending task fits with a given usage; must be monotonic</param>
     /// <returns>null if evicting all of them is not enough</returns>
-    public static ImmutableArray<Occupant>? Find(
-        IReadOnlyList<Occupant> occupants, NodeUsage usage, Func<NodeUsage, bool> fits)
+    public static ImmutableArray<PlacedTask>? Find(
+        IReadOnlyList<PlacedTask> placedTasks, NodeAllocation allocated, Func<NodeAllocation, bool> fits)
     {
-        if (!fits(occupants.Aggregate(usage, (left, occupant) => occupant.SubtractFrom(left))))
+        if (!fits(placedTasks.Aggregate(allocated, (left, placed) => placed.SubtractFrom(left))))
             return null;
-        var greedyVictims = LargestFirst(occupants, usage, fits);
-        var tries = MaxTries;
+        var greedyVictims = LargestFirst(placedTasks, allocated, fits);
+        var attempts = MaxAttempts;
         for (var count = 1; count <= greedyVictims.Length; count++)
         {
-            if (Combinations(occupants.Count, count) > tries)
+            if (Combinations(placedTasks.Count, count) > attempts)
                 break;
-            if (FirstSufficientSet(occupants, 0, count, usage, fits, ref tries) is { } fewest)
+            if (FirstSufficientSet(placedTasks, 0, count, allocated, fits, ref attempts) is { } fewest)
                 return [.. fewest];
         }
         return greedyVictims;
     }
 
-    private static List<Occupant>? FirstSufficientSet(IReadOnlyList<Occupant> occupants, int from, int count,
-        NodeUsage usage, Func<NodeUsage, bool> fits, ref int tries)
+    private static List<PlacedTask>? FirstSufficientSet(IReadOnlyList<PlacedTask> placedTasks, int from, int count,
+        NodeAllocation allocated, Func<NodeAllocation, bool> fits, ref int attempts)
     {
-        for (var at = from; at + count <= occupants.Count; at++)
+        for (var at = from; at + count <= placedTasks.Count; at++)
         {
-            var left = occupants[at].SubtractFrom(usage);
+            var left = placedTasks[at].SubtractFrom(allocated);
             if (count == 1)
             {
-                tries--;
+                attempts--;
                 if (fits(left))
-                    return [occupants[at]];
+                    return [placedTasks[at]];
             }
-            else if (FirstSufficientSet(occupants, at + 1, count - 1, left, fits, ref tries) is { } rest)
-                return [occupants[at], .. rest];
+            else if (FirstSufficientSet(placedTasks, at + 1, count - 1, left, fits, ref attempts) is { } rest)
+                return [placedTasks[at], .. rest];
         }
         return null;
     }
 
     /// <summary>Optimal for a single resource. Otherwise a small set without redundant victims.</summary>
-    private static ImmutableArray<Occupant> LargestFirst(
-        IReadOnlyList<Occupant> occupants, NodeUsage usage, Func<NodeUsage, bool> fits)
+    private static ImmutableArray<PlacedTask> LargestFirst(
+        IReadOnlyList<PlacedTask> placedTasks, NodeAllocation allocated, Func<NodeAllocation, bool> fits)
     {
-        var chosen = new List<Occupant>();
-        var left = usage;
-        foreach (var occupant in occupants.OrderByDescending(occupant => SizeOf(occupant, usage)))
+        var chosen = new List<PlacedTask>();
+        var left = allocated;
+        foreach (var placed in placedTasks.OrderByDescending(placed => SizeOf(placed, allocated)))
         {
             if (fits(left))
                 break;
-            chosen.Add(occupant);
-            left = occupant.SubtractFrom(left);
+            chosen.Add(placed);
+            left = placed.SubtractFrom(left);
         }
         for (var at = chosen.Count - 1; at >= 0; at--)
         {
             var others = chosen.Where((_, index) => index != at);
-            if (fits(others.Aggregate(usage, (remaining, occupant) => occupant.SubtractFrom(remaining))))
+            if (fits(others.Aggregate(allocated, (remaining, placed) => placed.SubtractFrom(remaining))))
                 chosen.RemoveAt(at);
         }
         return [.. chosen];
     }
 
     /// <summary>The occupant's share of the node's reserved CPU and memory.</summary>
-    private static double SizeOf(Occupant occupant, NodeUsage usage)
+    private static double SizeOf(PlacedTask placed, NodeAllocation allocated)
     {
-        var left = occupant.SubtractFrom(usage);
-        return Fraction(usage.NanoCpus, left.NanoCpus) + Fraction(usage.MemoryBytes, left.MemoryBytes);
+        var left = placed.SubtractFrom(allocated);
+        return Fraction(allocated.NanoCpus, left.NanoCpus) + Fraction(allocated.MemoryBytes, left.MemoryBytes);
     }
 
     private static double Fraction(long before, long after) => before == 0 ? 0 : (before - after) / (double)before;
@@ -81,7 +81,7 @@ internal static class VictimSearch
     private static long Combinations(int of, int count)
     {
         long result = 1;
-        for (var at = 0; at < count && result <= MaxTries; at++)
+        for (var at = 0; at < count && result <= MaxAttempts; at++)
             result = result * (of - at) / (at + 1);
         return result;
     }

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 /// <summary>Chooses tasks to move off overloaded (hot) nodes: highest load score first, then largest task.</summary>
 /// <param name="services">the services that are scheduled by measured usage, and whose tasks may move</param>
 internal sealed class HotNodeRelief(
-    StateSnapshot state, RebalancingRun run, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
+    StateSnapshot state, RebalancingCycle cycle, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
     DateTimeOffset now)
 {
     // Each attempted move reads all tasks of a service, so these constants limit the number of attempts.
@@ -18,14 +18,14 @@ internal sealed class HotNodeRelief(
 
     /// <summary>Scores include planned and running moves, and use the lower load estimate to ignore spikes.</summary>
     public static IEnumerable<(Candidate Node, long Score)> HotNodes(CandidateTable table) => table.All.ToArray()
-        .Where(node => node.Node.IsReady && node.Load!.Reading.Sample is not null)
+        .Where(node => node.Node.IsReady && node.Load!.Predictor.Sample is not null)
         .Select(node => (Node: node, Score: node.Load!.LowScoreWith(default)))
         .Where(hot => hot.Score >= LoadMove.HighLoad).OrderByDescending(hot => hot.Score);
 
     /// <returns>null if no move clearly lowers the load of a hot node</returns>
     public TaskMove? NextMove()
     {
-        foreach (var (node, score) in HotNodes(run.Nodes))
+        foreach (var (node, score) in HotNodes(cycle.Nodes))
         {
             if (_failedNodes >= MaxFailedNodes)
                 break;
@@ -33,7 +33,7 @@ internal sealed class HotNodeRelief(
                 continue;
             var tasks = LargestFirst(node, score);
             foreach (var task in tasks)
-                if (run.MoveOffOverloaded(services[task.ServiceId], task, node) is { } move)
+                if (cycle.MoveOffOverloaded(services[task.ServiceId], task, node) is { } move)
                     return move;
             _nodesWithoutMove.Add(node);
             _failedNodes += tasks.Length > 0 ? 1 : 0;
@@ -45,12 +45,12 @@ internal sealed class HotNodeRelief(
     {
         var (load, tasks) = (node.Load!, state.TasksOn(node.Node.Id));
         var found = new List<(ServiceTask Task, long ScoreAfter)>();
-        foreach (var sample in load.Reading.Sample!.Report.Tasks)
+        foreach (var sample in load.Predictor.Sample!.Report.Tasks)
         {
             if (tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task || !IsMovable(task))
                 continue;
             var scoreAfter = load.LowScoreWithout(LoadVector.Of(sample.Rates));
-            if (LoadMove.JustifiesRestart(score, scoreAfter, node.Usage.Tasks))
+            if (LoadMove.JustifiesRestart(score, scoreAfter, node.Allocated.Tasks))
                 found.Add((task, scoreAfter));
         }
         // The largest tasks may fit on no other node, so the candidates are sampled evenly across all sizes.
@@ -61,6 +61,6 @@ internal sealed class HotNodeRelief(
     }
 
     /// <summary>Excludes recently started tasks, and those whose network or volumes another task uses.</summary>
-    private bool IsMovable(ServiceTask task) => services.ContainsKey(task.ServiceId) && run.MayMove(task)
-        && NodeReading.HasRunSince(task, now - scope.MinAge) && state.DependentTasksOf(task.Id).Count == 0;
+    private bool IsMovable(ServiceTask task) => services.ContainsKey(task.ServiceId) && cycle.MayMove(task)
+        && LoadPredictor.HasRunSince(task, now - scope.MinAge) && state.DependentTasksOf(task.Id).Count == 0;
 }

@@ -36,11 +36,11 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
     }
 
     /// <returns>the reason for a move that balances the task counts and overloads no node further, or null</returns>
-    public string? ReasonToSpread(GroupNodes group, Candidate source, Candidate target)
+    public string? ReasonToSpread(TaskGroupContext group, Candidate source, Candidate target)
     {
-        var (onSource, onTarget) = (group.StayingOn(source), group.StayingOn(target));
+        var (onSource, onTarget) = (group.ActiveTasksOn(source), group.ActiveTasksOn(target));
         var isTargetLessLoaded = onSource > onTarget && HasUsableLoad(source) && HasUsableLoad(target)
-            && group.RankOf(source).CachedRank.Share - group.RankOf(target).CachedRank.Share >= Margin;
+            && group.RankOf(source).CachedRank.LoadScore - group.RankOf(target).CachedRank.LoadScore >= Margin;
         return isTargetLessLoaded
             && target.Load!.HighScoreWith(Added) < Math.Max(HighLoad, source.Load!.LowScoreWith(Freed))
             ? $"{onSource + 1} of its tasks on {Name(source)}, {onTarget} on {Name(target)}"
@@ -49,8 +49,8 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
 
     /// <summary>A move waits until the node has a usage sample, which may be missing after an election. Agents before
     /// version 0.3 are exempt, because they never send one.</summary>
-    private static bool HasUsableLoad(Candidate node) => node.Load!.Reading.Sample is not null
-        || !node.Node.Description.Abilities.HasFlag(AgentAbilities.UsageReports);
+    private static bool HasUsableLoad(Candidate node) => node.Load!.Predictor.Sample is not null
+        || !node.Node.Description.Capabilities.HasFlag(AgentCapabilities.UsageReports);
 
     private static long Percent(long score) => (score + (NodeLoad.OnePercent / 2)) / NodeLoad.OnePercent;
 

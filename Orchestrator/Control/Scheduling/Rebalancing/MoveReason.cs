@@ -14,13 +14,13 @@ internal static class MoveReason
     /// <summary>A move restarts the task, so it must lower the reserved fraction of a node by more than this.</summary>
     private const long MinShareGain = 50_000; // in millionths, which is 5%
 
-    /// <param name="branches">task counts per topology domain, such as a zone; one level per preference</param>
+    /// <param name="domains">task counts per topology domain, such as a zone; one level per preference</param>
     /// <param name="source">its usage already excludes the task</param>
     /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
     /// <param name="byLoad">replaces the last two criteria under the usage strategy; otherwise null</param>
     /// <returns>the reason for the move; null if the task should stay</returns>
     public static string? Of(
-        GroupNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
+        TaskGroupContext group, TopologyCounts domains, Candidate source, Candidate target, bool isShared,
         Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
@@ -29,8 +29,8 @@ internal static class MoveReason
         var softGain = group.Request.UnmetSoftCount(source.Node) - group.Request.UnmetSoftCount(target.Node);
         if (softGain != 0)
             return softGain > 0 ? "the target node meets more of the service's soft constraints" : null;
-        var (atSource, atTarget) = (branches.Of(source), branches.Of(target));
-        for (var level = branches.FirstDifferentLevel(source, target); level < atSource.Length; level++)
+        var (atSource, atTarget) = (domains.Of(source), domains.Of(target));
+        for (var level = domains.FirstDifferentLevel(source, target); level < atSource.Length; level++)
         {
             if (atSource[level] < atTarget[level])
                 return null;
@@ -50,8 +50,8 @@ internal static class MoveReason
     private static string? ByReservations(SchedulingRequest request, Candidate source, Candidate target)
     {
         if (request is { NanoCpus: 0, MemoryBytes: 0 })
-            return source.Usage.Tasks <= target.Usage.Tasks ? null
-                : $"{source.Usage.Tasks + 1} tasks of all services on {Hostname(source)}, {target.Usage.Tasks} on "
+            return source.Allocated.Tasks <= target.Allocated.Tasks ? null
+                : $"{source.Allocated.Tasks + 1} tasks of all services on {Hostname(source)}, {target.Allocated.Tasks} on "
                     + Hostname(target);
         var (cpu, targetCpu) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
         var (memory, targetMemory) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
@@ -65,7 +65,7 @@ internal static class MoveReason
                 + $"{targetMemory / NodeRank.OnePercent:0}% of {Hostname(target)}'s";
     }
 
-    private static string LabelValue(GroupNodes group, Candidate candidate, int level) =>
+    private static string LabelValue(TaskGroupContext group, Candidate candidate, int level) =>
         group.Request.SpreadKeys[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
 
     private static string Hostname(Candidate candidate) => candidate.Node.Description.Hostname;

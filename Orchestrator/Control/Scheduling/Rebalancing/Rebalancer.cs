@@ -58,37 +58,37 @@ public static class Rebalancer
         .SelectMany(moved => moved
             .Select(move => Change.Update(
                 StopPermit.RequestMove(move.Task, isDrain: false, $"rebalanced: {move.Why}", now)))
-            .Prepend(Change.Require(moved.First().Service)));
+            .Prepend(Change.Precondition(moved.First().Service)));
 
     public static RebalancePlan Plan(
         StateSnapshot state, RebalanceScope scope, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         var (movable, skipped) = (new List<Service>(), ImmutableArray.CreateBuilder<SkippedService>());
         foreach (var service in scope.Services)
-            if (MoveObstacle.Of(state, service, scope.WithLocalData) is { } obstacle)
-                skipped.Add(obstacle);
+            if (RebalanceBlocker.Of(state, service, scope.WithLocalData) is { } blocker)
+                skipped.Add(blocker);
             else
                 movable.Add(service);
         var inProgress = state.Tasks.Values
             .Count(task => task is { Eviction.IsGraceful: true, Desired: <= TaskState.Complete });
         var limit = scope.MaxMoves - inProgress;
-        var run = new RebalancingRun(state, now, scope, usage);
+        var cycle = new RebalancingCycle(state, now, scope, usage);
         var hasUsageStrategy = movable.Concat(skipped.Select(left => left.Service)).Any(s => RanksByUsage(s, state));
         if (!hasUsageStrategy)
-            return new(Moves(movable, run, null, limit), skipped.ToImmutable(), inProgress);
-        run.PredictLoads();
+            return new(Moves(movable, cycle, null, limit), skipped.ToImmutable(), inProgress);
+        cycle.PredictLoads();
         var byUsage = movable.Where(service => RanksByUsage(service, state)).ToDictionary(service => service.Id);
-        var moves = Moves(movable, run, new HotNodeRelief(state, run, scope, byUsage, now), limit);
+        var moves = Moves(movable, cycle, new HotNodeRelief(state, cycle, scope, byUsage, now), limit);
         return new(moves, skipped.ToImmutable(), inProgress)
         {
-            HotNodes = [.. HotNodeRelief.HotNodes(run.Nodes)
+            HotNodes = [.. HotNodeRelief.HotNodes(cycle.Nodes)
                 .Select(hot => new HotNode(hot.Node.Node, (double)hot.Score / NodeLoad.OnePercent))],
         };
     }
 
     /// <summary>Repeats until no move is found, because one move can enable others.</summary>
     private static ImmutableArray<TaskMove> Moves(
-        List<Service> services, RebalancingRun run, HotNodeRelief? relief, int limit)
+        List<Service> services, RebalancingCycle cycle, HotNodeRelief? relief, int limit)
     {
         var moves = ImmutableArray.CreateBuilder<TaskMove>();
         int before;
@@ -98,7 +98,7 @@ public static class Rebalancer
             while (moves.Count < limit && relief?.NextMove() is { } relieving)
                 moves.Add(relieving);
             foreach (var service in services)
-                while (moves.Count < limit && run.NextMove(service) is { } move)
+                while (moves.Count < limit && cycle.NextMove(service) is { } move)
                     moves.Add(move);
         }
         while (moves.Count > before && moves.Count < limit);

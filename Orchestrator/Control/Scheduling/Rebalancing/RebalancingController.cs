@@ -72,8 +72,8 @@ public sealed class RebalancingController : IController
             .Select(moves => new Transaction { Changes = [.. Rebalancer.Evict(moves, now)] }).ToImmutableArray();
         if (byUsage.Length > 0)
             return new(transactions, now + LoadCheckPeriod);
-        var hasTemporaryObstacle = plan.SkippedServices.Any(skipped => skipped.IsTemporary);
-        return new(transactions, hasTemporaryObstacle ? now + StableTime : CooldownEnd(state, services, now));
+        var hasTemporaryBlocker = plan.SkippedServices.Any(skipped => skipped.IsTemporary);
+        return new(transactions, hasTemporaryBlocker ? now + StableTime : CooldownEnd(state, services, now));
     }
 
     /// <summary>Plans moves as a dry run. A node is overloaded if the plan moves a task off it for load.</summary>

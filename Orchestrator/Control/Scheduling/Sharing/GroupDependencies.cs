@@ -15,7 +15,7 @@ internal sealed class GroupDependencies
     {
         _dependencies = [.. all];
         foreach (var task in own)
-            CountDependent(task.Grant?.Shared ?? []);
+            CountDependent(task.Allocation?.Shared ?? []);
     }
 
     private GroupDependencies() => _dependencies = [];

@@ -7,12 +7,12 @@ namespace Orchestrator.Control.Scheduling.Sharing;
 public static class SharedTasks
 {
     internal static GroupDependencies Of(
-        SchedulingRequest request, StateSnapshot state, CandidateTable table, RunPlacements placed)
+        SchedulingRequest request, StateSnapshot state, CandidateTable table, CyclePlacements placed)
     {
         if (request.Dependencies.IsEmpty)
             return GroupDependencies.None;
         var existingDependents = state.TasksOf(request.Service).Values
-            .Where(task => task.Revision == request.Revision && task.Eviction is null && IsStaying(task)).ToArray();
+            .Where(task => task.Revision == request.Revision && task.Eviction is null && IsActive(task)).ToArray();
         return new GroupDependencies(request.Dependencies.Select(Find), existingDependents);
 
         Sources Find(Dependency dependency)
@@ -23,7 +23,7 @@ public static class SharedTasks
             {
                 MaxDependents = MaxDependents(service),
                 HasUnassigned =
-                    state.TasksOf(service.Id).Values.Count(state.IsUnplaced) > placed.Of(service.Id).Count(),
+                    state.TasksOf(service.Id).Values.Count(state.IsUnscheduled) > placed.Of(service.Id).Count(),
                 ByNode = ByNode(service.Id, state, table, placed),
             };
         }
@@ -67,18 +67,18 @@ public static class SharedTasks
     }
 
     /// <summary>The task is assigned or running, and is not being evicted immediately.</summary>
-    public static bool IsStaying(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
+    public static bool IsActive(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
         && task.Status.State.HoldsResources() && task.Eviction is null or { IsGraceful: true };
 
     /// <summary>Whether the source task is still active on the dependent task's node.</summary>
     public static bool IsActiveFor(ServiceTask? shared, ServiceTask dependent) =>
-        shared is not null && shared.NodeId == dependent.NodeId && IsStaying(shared);
+        shared is not null && shared.NodeId == dependent.NodeId && IsActive(shared);
 
     private static Dictionary<int, List<ServiceTask>> ByNode(
-        ServiceId service, StateSnapshot state, CandidateTable table, RunPlacements placed)
+        ServiceId service, StateSnapshot state, CandidateTable table, CyclePlacements placed)
     {
         var byNode = new Dictionary<int, List<ServiceTask>>();
-        foreach (var task in state.TasksOf(service).Values.Where(t => IsStaying(t) && t.Suspension is null))
+        foreach (var task in state.TasksOf(service).Values.Where(t => IsActive(t) && t.Suspension is null))
             if (table.Find(task.NodeId!.Value.Value) is { } candidate)
                 Add(task, candidate.Index);
         foreach (var (task, node) in placed.Of(service))

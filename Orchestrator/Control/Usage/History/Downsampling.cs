@@ -19,7 +19,7 @@ public static class Downsampling
         Span<HistoryRow> found = stackalloc HistoryRow[buckets.Length];
         foreach (var newest in buckets[^1])
         {
-            if (newest.Key == HistoryRow.MarkKeyOf(newest.Key))
+            if (newest.Key == HistoryRow.AnnotationKeyOf(newest.Key))
                 continue; // an event sample is merged after the usage sample of its service, in the loop below
             for (var key = newest.Key; key - newest.Key <= 1; key++) // the usage key, then the event key
             {

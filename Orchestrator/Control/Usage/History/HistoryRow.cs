@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Usage.History;
 
 /// <summary>
 /// One sample of a time series. It holds either the resource usage of a service or node during one interval, or a
-/// <see cref="HistoryMark"/>: a chart annotation for a service's deployments and scaling in that interval. The 32 bytes
+/// <see cref="ChartAnnotation"/>: a chart annotation for a service's deployments and scaling in that interval. The 32 bytes
 /// are stored and sent as they are in memory, little-endian: never change the layout.
 /// </summary>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]
@@ -27,7 +27,7 @@ public struct HistoryRow
     /// <summary>Identifies the series. Usage has an even key. A service's annotations have that key plus 1.</summary>
     public readonly ulong Key => _key;
 
-    public readonly HistoryMark Mark => MemoryMarshal.Read<HistoryMark>(MemoryMarshal.AsBytes<ushort>(_payload));
+    public readonly ChartAnnotation Annotation => MemoryMarshal.Read<ChartAnnotation>(MemoryMarshal.AsBytes<ushort>(_payload));
 
     /// <summary>NaN if it is unknown.</summary>
     public readonly float this[UsageMetric metric] => _payload[(int)metric] switch
@@ -41,7 +41,7 @@ public struct HistoryRow
 
     public static ulong KeyOf(NodeId node) => StableHash.Of(node.Value, 2) & ~1UL;
 
-    public static ulong MarkKeyOf(ulong key) => key | 1;
+    public static ulong AnnotationKeyOf(ulong key) => key | 1;
 
     /// <param name="values">indexed by <see cref="UsageMetric"/></param>
     public static HistoryRow Of(ulong key, ReadOnlySpan<float> values)
@@ -52,10 +52,10 @@ public struct HistoryRow
         return row;
     }
 
-    public static HistoryRow Of(ulong key, HistoryMark mark)
+    public static HistoryRow Of(ulong key, ChartAnnotation annotation)
     {
-        var row = new HistoryRow { _key = MarkKeyOf(key) };
-        MemoryMarshal.Write(MemoryMarshal.AsBytes((Span<ushort>)row._payload), in mark);
+        var row = new HistoryRow { _key = AnnotationKeyOf(key) };
+        MemoryMarshal.Write(MemoryMarshal.AsBytes((Span<ushort>)row._payload), in annotation);
         return row;
     }
 
@@ -64,12 +64,12 @@ public struct HistoryRow
     public static HistoryRow Merge(ReadOnlySpan<HistoryRow> rows)
     {
         var key = rows[0].Key;
-        if (key == MarkKeyOf(key))
+        if (key == AnnotationKeyOf(key))
         {
-            var mark = rows[0].Mark;
+            var annotation = rows[0].Annotation;
             foreach (var row in rows[1..])
-                mark = mark.MergeWith(row.Mark);
-            return Of(key, mark);
+                annotation = annotation.MergeWith(row.Annotation);
+            return Of(key, annotation);
         }
         var sums = default(MetricAccumulator);
         foreach (var row in rows)

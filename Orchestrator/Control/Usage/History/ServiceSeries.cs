@@ -15,7 +15,7 @@ internal sealed class ServiceSeries(ServiceId id)
 
     private readonly ulong _key = HistoryRow.KeyOf(id);
     private MetricAccumulator _bucket;
-    private HistoryMark? _annotation;
+    private ChartAnnotation? _annotation;
     private Sums _sums;
 
     private Service? _service;
@@ -69,8 +69,8 @@ internal sealed class ServiceSeries(ServiceId id)
     public void EndStep(List<HistoryRow> rows)
     {
         rows.Add(_bucket.ToRow(_key));
-        if (_annotation is { } mark)
-            rows.Add(HistoryRow.Of(_key, mark));
+        if (_annotation is { } annotation)
+            rows.Add(HistoryRow.Of(_key, annotation));
         (_bucket, _annotation) = (default, null);
     }
 
@@ -90,14 +90,14 @@ internal sealed class ServiceSeries(ServiceId id)
         if (_service is null)
         {
             if (state.Revision(id, service.TemplateRevision) is { } template && template.Meta.CreatedAt >= since)
-                Annotate(HistoryMark.Deployment(now, template.Number));
+                Annotate(ChartAnnotation.Deployment(now, template.Number));
         }
         else
         {
             if (service.TemplateRevision != _service.TemplateRevision)
-                Annotate(HistoryMark.Deployment(now, service.Revision));
-            if (replicas != _replicas && !service.Spec.Mode.IsPerNode)
-                Annotate(HistoryMark.Scaling(now, _replicas, replicas));
+                Annotate(ChartAnnotation.Deployment(now, service.Revision));
+            if (replicas != _replicas && !service.Spec.Mode.IsGlobal)
+                Annotate(ChartAnnotation.Scaling(now, _replicas, replicas));
         }
         if (!ReferenceEquals(service, _service))
             _cpuLimit = service.Spec.Template.TotalLimits() is { NanoCpus: > 0 } max ? max.NanoCpus / 1e9 : double.NaN;
@@ -130,7 +130,7 @@ internal sealed class ServiceSeries(ServiceId id)
             }
     }
 
-    private void Annotate(HistoryMark mark) => _annotation = _annotation?.MergeWith(mark) ?? mark;
+    private void Annotate(ChartAnnotation annotation) => _annotation = _annotation?.MergeWith(annotation) ?? annotation;
 
     private struct Sums
     {

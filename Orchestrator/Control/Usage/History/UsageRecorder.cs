@@ -74,7 +74,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         ref var sums = ref CollectionsMarshal.GetValueRefOrAddDefault(_nodes, node, out _);
         if (report is null)
             return;
-        sums.Add(UsageMetric.Tasks, state.UsageOf(node).Tasks);
+        sums.Add(UsageMetric.Tasks, state.AllocatedOn(node).Tasks);
         if (!report.LacksRequests)
             sums.Add(UsageMetric.Requests, report.Requests.Sum(static service => service.PerSecond));
         if (report.Host is not { } host)

@@ -56,8 +56,8 @@ public static class DrainMoves
         if (reason is not null)
             return Failure(move, reason);
         foreach (var target in TargetsOf(state, group).Where(other => !tried.Contains(other.Id)))
-            if (group.TargetProblem(target) is { } refusal)
-                reason ??= $"no node can take it; for example, {refusal}";
+            if (group.TargetProblem(target) is { } rejection)
+                reason ??= $"no node can take it; for example, {rejection}";
             else
                 return MoveRecords.Begin(state, group, target, move);
         var targetMayRecover = state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
@@ -102,7 +102,7 @@ public static class DrainMoves
             .OrderBy(node => node.Description.EngineLabels.ContainsKey(LabelNames.DiskPressure))
             .ThenBy(node => peerNodes.Contains(node.Id))
             .ThenBy(node => state.VolumesOn(node.Id).Count(copy => !copy.Slots.IsEmpty || copy.IsIncomplete))
-            .ThenBy(node => state.UsageOf(node.Id).Tasks);
+            .ThenBy(node => state.AllocatedOn(node.Id).Tasks);
     }
 
     /// <summary>The data need not move, because every service that uses it may always fail over without it.</summary>

@@ -24,14 +24,14 @@ public sealed class MoveGroup
 
     public MoveGroup(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
-        (_state, _users, _now, _copies) = (state.Unscoped, new(state), now, [.. copies]);
-        var draft = new VolumeDraft(_state, now);
+        (_state, _users, _now, _copies) = (state.AllNamespaces, new(state), now, [.. copies]);
+        var changeSet = new VolumeChangeSet(_state, now);
         // A transitive closure: the list grows while it is read.
         for (var at = 0; at < _copies.Count; at++)
         {
             _copies.AddRange(CoMountedByRemovedServices(_copies[at]));
             foreach (var task in UsersOf(_copies[at]))
-                AddUser(task, draft);
+                AddUser(task, changeSet);
         }
     }
 
@@ -44,7 +44,7 @@ public sealed class MoveGroup
     {
         null => $"node {hostname} was removed from the cluster",
         { IsReady: false } => $"node {hostname} is {node.Status.State.Name()}",
-        _ when !node.Description.Abilities.HasFlag(AgentAbilities.VolumeTransfers | AgentAbilities.Volumes) =>
+        _ when !node.Description.Capabilities.HasFlag(AgentCapabilities.VolumeTransfers | AgentCapabilities.Volumes) =>
             $"node {hostname} cannot move volumes: upgrade its swarmnet",
         _ => null,
     };
@@ -87,25 +87,25 @@ public sealed class MoveGroup
             return nodeProblem;
         if (!target.IsSchedulable)
             return $"node {name} accepts no tasks: see swarmnet explain node {name}";
-        var draft = new VolumeDraft(_state, _now);
+        var changeSet = new VolumeChangeSet(_state, _now);
         foreach (var copy in _copies)
         {
-            if (draft.ActiveOn(copy.Name, target.Id) is not null)
+            if (changeSet.ActiveOn(copy.Name, target.Id) is not null)
                 return $"node {name} has a copy of volume {copy.DisplayName} of its own: see swarmnet volume ls"
                     + Namespaces.Flag(copy.Namespace);
             // Simulates a completed cutover, with a placeholder for the move's lock.
             var moveLock = new VolumeLock { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
-            VolumeCutover.Complete(draft, VolumeCutover.Begin(draft, copy.Name, target, moveLock), [copy]);
+            VolumeCutover.Complete(changeSet, VolumeCutover.Begin(changeSet, copy.Name, target, moveLock), [copy]);
         }
-        return PlacementProblem(Apply(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
+        return PlacementProblem(Apply(_state, [.. changeSet.Changes, .. RunningTasks().Select(Change.Delete)]), target);
     }
 
     /// <summary>Adds a simulated task for this task's slot, and the other volumes that it mounts on the node.</summary>
-    private void AddUser(ServiceTask task, VolumeDraft draft)
+    private void AddUser(ServiceTask task, VolumeChangeSet changeSet)
     {
         if (_state.Service(task.ServiceId) is not { } service)
             return;
-        if (service.Spec.Mode.IsPerNode)
+        if (service.Spec.Mode.IsGlobal)
         {
             _globalTask = task;
             return;
@@ -113,7 +113,7 @@ public sealed class MoveGroup
         var simulated = SimulatedTask(service, task.Slot);
         _simulatedTasks.TryAdd((service.Id, task.Slot), simulated);
         foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, simulated)))
-            if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
+            if (changeSet.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
                 && !_copies.Exists(copy => copy.Name == other.Name))
                 _copies.Add(other);
     }
@@ -127,12 +127,12 @@ public sealed class MoveGroup
             var revision = state.Revision(task.ServiceId, task.Revision)!;
             if (IsScaledDown(task))
             {
-                if (!PlacementFit.Allows(target, revision.Spec))
+                if (!NodeEligibility.Allows(target, revision.Spec))
                     return $"node {name} does not meet the placement constraints of service {revision.Spec.Name}";
                 continue;
             }
-            if (new Explainer(state, _now).VerdictOf(revision, target, task) is RejectedNode refusal)
-                return $"node {name} cannot take task {state.NameOf(task)} ({refusal.Detail}): {refusal.Remedy}";
+            if (new Explainer(state, _now).VerdictOf(revision, target, task) is RejectedNode rejection)
+                return $"node {name} cannot take task {state.NameOf(task)} ({rejection.Detail}): {rejection.Remedy}";
             if (!revision.Spec.Mode.IsJob)
                 state = Apply(state, [Change.Create(task with { NodeId = target.Id })]);
         }
@@ -140,8 +140,8 @@ public sealed class MoveGroup
     }
 
     private static StateSnapshot Apply(StateSnapshot state, ImmutableArray<Change> changes) =>
-        StateStore.After(state, new Transaction { Changes = changes }, out var refusal)
-        ?? throw new InvariantException($"a trial move is valid, but was refused: {refusal}");
+        StateStore.After(state, new Transaction { Changes = changes }, out var rejection)
+        ?? throw new InvariantException($"a trial move is valid, but was refused: {rejection}");
 
     /// <summary>A slot that was scaled down keeps its data, but needs no resources or ports.</summary>
     private bool IsScaledDown(ServiceTask simulated) => !_state.SpecOf(simulated).Mode.IsJob
@@ -172,7 +172,7 @@ public sealed class MoveGroup
             from slot in copy.Slots
             let dot = slot.LastIndexOf('.')
             let service = ServiceOf(copy, slot)
-            where service is { Spec.Mode.IsPerNode: false }
+            where service is { Spec.Mode.IsGlobal: false }
             let task = SimulatedTask(service, int.Parse(slot[(dot + 1)..], CultureInfo.InvariantCulture))
             where VolumeMounts.Of(_state, task).Any(mount => mount.Name == copy.Name)
             select task);

@@ -25,11 +25,11 @@ public static class MoveRecords
     public static ImmutableArray<Change> Begin(StateSnapshot state, MoveGroup group, Node target, VolumeMove move)
     {
         move = move with { Target = target.Id, TargetName = target.Description.Hostname };
-        var draft = new VolumeDraft(state, move.Meta.CreatedAt);
-        VolumeLocks.Lock(draft, group.Copies, LockOf(move));
+        var changeSet = new VolumeChangeSet(state, move.Meta.CreatedAt);
+        VolumeLocks.Lock(changeSet, group.Copies, LockOf(move));
         foreach (var name in move.Volumes)
-            VolumeCutover.Begin(draft, name, target, LockOf(move));
-        return [Change.Create(move), .. draft.Changes];
+            VolumeCutover.Begin(changeSet, name, target, LockOf(move));
+        return [Change.Create(move), .. changeSet.Changes];
     }
 
     public static VolumeLock LockOf(VolumeMove move) =>

@@ -12,7 +12,7 @@ public static class MoveRequests
     public static ImmutableArray<Change> Start(
         StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now)
     {
-        var copy = SourceOf(new VolumeDraft(state, now).CopiesOf(name), name, source);
+        var copy = SourceOf(new VolumeChangeSet(state, now).CopiesOf(name), name, source);
         if (copy.NodeId == target.Id)
             throw StorageException.Conflict($"volume {copy.DisplayName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);

@@ -36,7 +36,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     /// <summary>Added to the grace period. Nodes may take a minute to stop sending connections to a task.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly VolumeDraft _volumeChanges = new(state, now);
+    private readonly VolumeChangeSet _volumeChanges = new(state, now);
 
     private Volume[] SourceCopies => field ??= MoveRecords.CopiesOn(state, move, move.Source);
 
@@ -210,7 +210,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     {
         var copies = move.Volumes.Select(name => _volumeChanges.ActiveOn(name, move.Target!.Value))
             .OfType<Volume>().ToArray();
-        var late = state.UnplacedTasks.Concat(state.TasksOn(move.Target!.Value).Values)
+        var late = state.UnscheduledTasks.Concat(state.TasksOn(move.Target!.Value).Values)
             .FirstOrDefault(task => IsYetToStart(task) && MountsAny(task, copies));
         if (late is null)
             return new([Update(WithPhase(VolumeMovePhase.Completed))]);

@@ -25,7 +25,7 @@ public sealed record AutoscaleRecord : IStoreObject, INamespaced
     [Key(5)] public TimeSpan? StartTime { get; init; }
 
     /// <summary>Set when the service is scaled to zero.</summary>
-    [Key(6)] public RememberedPort? Port { get; init; }
+    [Key(6)] public LastKnownPort? Port { get; init; }
 
     public string Key => ServiceId.Value;
 

@@ -48,7 +48,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>restic is stopped when it makes no progress for this long.</summary>
     [Key(10)] public TimeSpan StallLimit { get; init; }
 
-    /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentAbilities.DataSafety"/>.</summary>
+    /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentCapabilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
     /// <summary>If all the volume's files were created after this time, its data counts as wiped, and the backup fails

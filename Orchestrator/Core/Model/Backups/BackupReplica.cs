@@ -13,11 +13,11 @@ public sealed record BackupReplica
     [Key(0)] public string Volume { get; init; } = "";
 
     /// <summary>For a backup: the data ID of the whole database, which is the same for every replica.</summary>
-    [Key(1)] public string DataId { get; init; } = "";
+    [Key(1)] public string LineageId { get; init; } = "";
 
     /// <summary>The data IDs of the replicas' volumes. If a later backup finds none of them in a running replica, the
     /// database gets a new data ID.</summary>
-    [Key(2)] public ImmutableArray<string> VolumeDataIds { get; init; } = [];
+    [Key(2)] public ImmutableArray<string> VolumeLineageIds { get; init; } = [];
 
     /// <summary>The volume names of the replicas in which this backup has failed.</summary>
     [Key(3)] public ImmutableArray<string> Failed { get; init; } = [];

@@ -62,7 +62,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
 
     /// <summary>Identifies a volume's data, and changes when the volume is wiped. In a backup, only snapshots with this
     /// ID count as the volume's data. In a restore, the volume gets this ID unless it is empty.</summary>
-    [Key(20)] public string DataId { get; init; } = "";
+    [Key(20)] public string LineageId { get; init; } = "";
 
     [Key(21)] public bool IsManual { get; init; }
 
@@ -91,7 +91,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     [Key(29)] public bool CopiesFiles { get; init; }
 
     /// <summary>No service mounts the volume, so a temporary service loads the dump.</summary>
-    [Key(30)] public bool UsesScratchService { get; init; }
+    [Key(30)] public bool UsesTemporaryService { get; init; }
 
     /// <summary>The snapshots that the retention policy has deleted, with short IDs and without tags.</summary>
     [Key(31)] public ImmutableArray<ResticSnapshot> Removed { get; init; } = [];
@@ -123,7 +123,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     public bool IsFinished => Phase is BackupPhase.Succeeded or BackupPhase.Failed;
 
     /// <summary>Identifies the data that is backed up or restored: one volume, or the cluster state.</summary>
-    public string Subject => BackupPolicy.KeyOf(Namespace, Volume);
+    public string TargetKey => BackupPolicy.KeyOf(Namespace, Volume);
 
     public BackupRun WithWarning(string warning) =>
         warning.Length == 0 ? this : this with { Warning = Warning.Length > 0 ? $"{Warning}; {warning}" : warning };

@@ -25,7 +25,7 @@ public sealed record DomainCertificate : IStoreObject
     [Key(4)] public IssuedCertificate? Current { get; init; }
 
     /// <summary>An ACME certificate that another source replaced. Switching back then needs no order.</summary>
-    [Key(5)] public IssuedCertificate? Spare { get; init; }
+    [Key(5)] public IssuedCertificate? Standby { get; init; }
 
     [Key(6)] public AcmeOrder? Order { get; init; }
 

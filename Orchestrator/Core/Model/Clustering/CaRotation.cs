@@ -22,7 +22,7 @@ public sealed record CaRotation
 
 /// <summary>Authenticates a new CA to a node that trusts only the previous one. Contains no secret.</summary>
 [MessagePackObject]
-public sealed record CaSuccession
+public sealed record CaCrossSignature
 {
     /// <summary>PEM of the new CA.</summary>
     [Key(0)] public string CaCertificate { get; init; } = "";
@@ -55,7 +55,7 @@ public sealed record TrustSettings
     [Key(1)] public string Issuer { get; init; } = "";
 
     /// <summary>The maximum random delay before the node acts, so that nodes do not all reconnect at once.</summary>
-    [Key(2)] public TimeSpan Spread { get; init; }
+    [Key(2)] public TimeSpan MaxJitter { get; init; }
 }
 
 /// <summary>Sent by a node that may have missed a CA rotation. Contains no secret.</summary>
@@ -70,7 +70,7 @@ public sealed record CatchUpRequest
 [MessagePackObject]
 public sealed record CatchUpResponse
 {
-    [Key(0)] public ImmutableArray<CaSuccession> Successions { get; init; } = [];
+    [Key(0)] public ImmutableArray<CaCrossSignature> CrossSignatures { get; init; } = [];
 
     /// <summary>PEM of each CA that the cluster trusts.</summary>
     [Key(1)] public ImmutableArray<string> Roots { get; init; } = [];

@@ -32,7 +32,7 @@ public sealed record Cluster : IStoreObject
     [Key(8)] public CaRotation? Rotation { get; init; }
 
     /// <summary>The latest CA rotations, oldest first, including the one in progress.</summary>
-    [Key(9)] public ImmutableArray<CaSuccession> Successions { get; init; } = [];
+    [Key(9)] public ImmutableArray<CaCrossSignature> CrossSignatures { get; init; } = [];
 
     /// <summary>A secret, in hex, that signs the tags of pushed images. Empty until the first CA rotation.</summary>
     [Key(10)] public string TagKey { get; init; } = "";
@@ -45,7 +45,7 @@ public sealed record Cluster : IStoreObject
     [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
 
     /// <summary>The restores from a cluster backup that led to this cluster, oldest first.</summary>
-    [Key(13)] public ImmutableArray<ClusterFork> Forks { get; init; } = [];
+    [Key(13)] public ImmutableArray<RestoreRecord> Restores { get; init; } = [];
 
     public string Key => Id.Value;
 

@@ -51,7 +51,7 @@ public static class ClusterPaths
     /// <summary>POST, managers only: <see cref="TaskLogsRequest"/> → frames of <see cref="LogMessage"/>.</summary>
     public const string ManagerLogs = "/swarmnet/v1/manager/logs";
 
-    /// <summary>POST, managers only: <see cref="InviteRequest"/> → <see cref="InviteResponse"/>.</summary>
+    /// <summary>POST, managers only: <see cref="DialBackRequest"/> → <see cref="DialBackResponse"/>.</summary>
     public const string Invite = "/swarmnet/v1/manager/invite";
 
     /// <summary>POST without a body, managers only: the leader's usage snapshot.</summary>
@@ -61,7 +61,7 @@ public static class ClusterPaths
     public const string Streams = "/swarmnet/v1/streams";
 
     /// <summary>
-    /// GET with <see cref="AfterTerm"/>, on any manager: a long poll that returns a <see cref="LeaderNotice"/> once the
+    /// GET with <see cref="AfterTerm"/>, on any manager: a long poll that returns a <see cref="LeaderInfo"/> once the
     /// manager knows a leader of a later term. It may never return.
     /// </summary>
     public const string Leader = "/swarmnet/v1/leader";
@@ -72,7 +72,7 @@ public static class ClusterPaths
 
 /// <summary>The current leader, as known to one manager.</summary>
 [MessagePackObject]
-public sealed record LeaderNotice
+public sealed record LeaderInfo
 {
     [Key(0)] public ulong Term { get; init; }
 

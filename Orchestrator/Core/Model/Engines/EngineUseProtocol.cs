@@ -57,7 +57,7 @@ public sealed record ResolvedVolume
     [Key(1)] public required string EngineName { get; init; }
 
     /// <summary>Why no container on this node may mount the name; empty if it may.</summary>
-    [Key(2)] public string Refusal { get; init; } = "";
+    [Key(2)] public string Rejection { get; init; } = "";
 
     /// <summary>Resolves a name without a manager, from the identities stored with the node's volumes.</summary>
     public static ResolvedVolume From(VolumeInventory? inventory, string name)
@@ -68,7 +68,7 @@ public sealed record ResolvedVolume
         return new ResolvedVolume
         {
             Name = name, EngineName = current?.Name ?? name,
-            Refusal = isStale ? $"this node has only a stale copy of volume {name}" : "",
+            Rejection = isStale ? $"this node has only a stale copy of volume {name}" : "",
         };
     }
 }

@@ -26,7 +26,7 @@ public sealed record DetectedPorts
 
 /// <summary>The port on which a service's tasks listened before it was scaled to zero.</summary>
 [MessagePackObject]
-public sealed record RememberedPort
+public sealed record LastKnownPort
 {
     /// <summary>The <see cref="Service.TemplateRevision"/> of those tasks.</summary>
     [Key(0)] public ulong Revision { get; init; }

@@ -150,8 +150,8 @@ public sealed record ProxyRequest
     /// <summary>Requests <see cref="ProxyReport.Load"/>, which is much smaller than the traffic counters.</summary>
     [Key(2)] public bool WantsLoad { get; init; }
 
-    /// <summary>The connection stays open, and receives reports with only <see cref="ProxyReport.Demand"/>.</summary>
-    [Key(3)] public bool WatchesDemand { get; init; }
+    /// <summary>The connection stays open, and receives reports with only <see cref="ProxyReport.Activations"/>.</summary>
+    [Key(3)] public bool WatchesActivations { get; init; }
 
     [Key(4)] public NodeContact Contact { get; init; }
 }
@@ -199,7 +199,7 @@ public sealed record ProxyReport
     [Key(8)] public ProxyLoad? Load { get; init; }
 
     /// <summary>The services that need a task, for scaling from zero: see <see cref="ActivationRequest"/>.</summary>
-    [Key(9)] public ImmutableArray<ServiceId> Demand { get; init; } = [];
+    [Key(9)] public ImmutableArray<ServiceId> Activations { get; init; } = [];
 
     /// <summary>The names of the routes whose latest requests have all failed at the tasks.</summary>
     [Key(10)] public ImmutableArray<string> FailingRoutes { get; init; } = [];

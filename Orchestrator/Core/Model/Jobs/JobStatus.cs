@@ -25,7 +25,7 @@ public sealed record JobRun
     [Key(0)] public required ulong Number { get; init; }
 
     /// <summary>Number of the <see cref="ServiceRevision"/> whose template its tasks run.</summary>
-    [Key(1)] public ulong Template { get; init; }
+    [Key(1)] public ulong Revision { get; init; }
 
     [Key(2)] public DateTimeOffset StartedAt { get; init; }
 
@@ -40,13 +40,13 @@ public sealed record JobRun
     /// <summary>The scheduled time; null for a manually started run.</summary>
     [Key(6)] public DateTimeOffset? DueAt { get; init; }
 
-    public bool IsOpen => EndedAt is null;
+    public bool IsActive => EndedAt is null;
 }
 
 public enum JobOutcome
 {
     /// <summary>The run is active.</summary>
-    Open = 0,
+    Active = 0,
     Complete = 1,
     Failed = 2,
 

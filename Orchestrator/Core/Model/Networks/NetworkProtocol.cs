@@ -6,10 +6,10 @@ namespace Orchestrator.Core.Model;
 /// <summary>
 /// The state that a node needs to route task traffic and published ports: a full set (<see cref="Complete"/>), or a
 /// delta against the set numbered <see cref="AppliesTo"/>. Sent to agents that respond with a
-/// <see cref="NetworkReceipt"/>.
+/// <see cref="NetworkAck"/>.
 /// </summary>
 [MessagePackObject]
-public sealed record NetworkSet : ManagerMessage
+public sealed record NetworkUpdate : ManagerMessage
 {
     [Key(0)] public bool Complete { get; init; }
 
@@ -42,7 +42,7 @@ public sealed record NetworkSet : ManagerMessage
 
     [Key(12)] public ImmutableArray<TaskId> RemovedTasks { get; init; } = [];
 
-    /// <summary>Null if unchanged. Like certificates, sent only with <see cref="AgentAbilities.Gateway"/>.</summary>
+    /// <summary>Null if unchanged. Like certificates, sent only with <see cref="AgentCapabilities.Gateway"/>.</summary>
     [Key(13)] public ProxySettings? Proxy { get; init; }
 
     [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
@@ -226,7 +226,7 @@ public sealed record RoutedTask
     [Key(4)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
     /// <summary>May get new connections: it is running, healthy, not stopping, and its node is not lost.</summary>
-    [Key(5)] public bool Serves { get; init; }
+    [Key(5)] public bool IsReady { get; init; }
 
     /// <summary>Overrides the target of the service's published ports for this task; 0 means none.</summary>
     [Key(6)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
@@ -255,7 +255,7 @@ public sealed record RoutedTask
     /// <summary>See <see cref="IdentityOptions.Subdomain"/>.</summary>
     [Key(14)] public string Subdomain { get; init; } = "";
 
-    /// <summary>Temporarily stopped. It still <see cref="Serves"/>: its node can resume it without managers.</summary>
+    /// <summary>Temporarily stopped. It still <see cref="IsReady"/>: its node can resume it without managers.</summary>
     [Key(15)] public bool IsSuspended { get; init; }
 
     /// <summary>A replacement that is allowed to start, and may become ready while no manager is reachable.</summary>
@@ -273,9 +273,9 @@ public sealed record RoutedTask
     public bool IsStandalone => string.IsNullOrEmpty(Service.Value);
 }
 
-/// <summary>Acknowledges that the node has applied a <see cref="NetworkSet"/> and all earlier ones.</summary>
+/// <summary>Acknowledges that the node has applied a <see cref="NetworkUpdate"/> and all earlier ones.</summary>
 [MessagePackObject]
-public sealed record NetworkReceipt : AgentMessage
+public sealed record NetworkAck : AgentMessage
 {
     [Key(0)] public ulong Number { get; init; }
 }
@@ -327,7 +327,7 @@ public sealed record NodeNetworking
     [Key(2)] public string PublicKey { get; init; } = "";
 
     /// <summary>Published ports that another process holds, each with its holder: <c>tcp/80 nginx (812)</c>.</summary>
-    [Key(3)] public ImmutableArray<string> TakenPorts { get; init; } = [];
+    [Key(3)] public ImmutableArray<string> PortConflicts { get; init; } = [];
 
     /// <summary>IPv4 prefixes that the host has routes or addresses in, without default routes.</summary>
     [Key(4)] public ImmutableArray<string> Routes { get; init; } = [];

@@ -117,18 +117,18 @@ public sealed record NodeDescription
     /// <summary>Null if the node runs version 0.1, which does not support networks.</summary>
     [Key(11)] public NodeNetworking? Networking { get; init; }
 
-    [Key(12)] public AgentAbilities Abilities { get; init; }
+    [Key(12)] public AgentCapabilities Capabilities { get; init; }
 
     /// <summary>Null if there is nothing to report.</summary>
     [Key(13)] public VolumeInventory? Volumes { get; init; }
 
     /// <summary>If false, a task's image is the path of a program on the host.</summary>
-    public bool RunsImages => Runtime == "docker";
+    public bool RunsContainers => Runtime == "docker";
 }
 
 /// <summary>Feature flags that an agent reports, because not every version supports every feature.</summary>
 [Flags]
-public enum AgentAbilities
+public enum AgentCapabilities
 {
     None = 0,
 
@@ -157,7 +157,7 @@ public enum AgentAbilities
     TaskSockets = 1024,
 
     /// <summary>Separates the volumes and networks of namespaces, and applies the whole security context.</summary>
-    Teams = 4096,
+    MultiTenancy = 4096,
 
     /// <summary>Follows <see cref="TrustSettings"/>.</summary>
     CaRotation = 2048,

@@ -96,7 +96,7 @@ public sealed record ServiceMode
 
     public bool IsJob => Kind is ModeKind.ReplicatedJob or ModeKind.GlobalJob;
 
-    public bool IsPerNode => Kind is ModeKind.Global or ModeKind.GlobalJob;
+    public bool IsGlobal => Kind is ModeKind.Global or ModeKind.GlobalJob;
 }
 
 [MessagePackObject]

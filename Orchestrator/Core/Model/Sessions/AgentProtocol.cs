@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Model;
 [Union(1, typeof(AgentHeartbeat))]
 [Union(2, typeof(AgentStatusReport))]
 [Union(3, typeof(AgentDescription))]
-[Union(4, typeof(NetworkReceipt))]
+[Union(4, typeof(NetworkAck))]
 [Union(5, typeof(UsageReport))]
 [Union(6, typeof(ActivationRequest))]
 public abstract record AgentMessage;
@@ -21,7 +21,7 @@ public sealed record AgentHello : AgentMessage
     /// <summary>Secrets and configs that the agent has from an earlier session, and need not receive again.</summary>
     [Key(1)] public ImmutableArray<FileId> Files { get; init; } = [];
 
-    /// <summary>The agent can read a <see cref="StreamInvitation"/>.</summary>
+    /// <summary>The agent can read a <see cref="DialBackMessage"/>.</summary>
     [Key(2)] public bool SupportsStreams { get; init; }
 
     /// <summary>Null from version 0.2 and earlier, which cannot rotate the CA. A change starts a new session.</summary>
@@ -36,7 +36,7 @@ public sealed record AgentHeartbeat : AgentMessage;
 [MessagePackObject]
 public sealed record AgentStatusReport : AgentMessage
 {
-    /// <summary>Increases within a session. <see cref="StatusReceipt"/> acknowledges the last durable one.</summary>
+    /// <summary>Increases within a session. <see cref="StatusAck"/> acknowledges the last durable one.</summary>
     [Key(0)] public ulong Number { get; init; }
 
     [Key(1)] public ImmutableArray<TaskStatusUpdate> Updates { get; init; } = [];
@@ -60,14 +60,14 @@ public sealed record AgentDescription : AgentMessage
 /// <summary>A message from a manager on a session stream.</summary>
 [Union(0, typeof(SessionSettings))]
 [Union(1, typeof(AssignmentSet))]
-[Union(2, typeof(StatusReceipt))]
+[Union(2, typeof(StatusAck))]
 [Union(3, typeof(LogRequest))]
 [Union(4, typeof(LogCancel))]
 [Union(5, typeof(NodeRemoved))]
-[Union(6, typeof(NetworkSet))]
-[Union(7, typeof(TaskFileSet))]
+[Union(6, typeof(NetworkUpdate))]
+[Union(7, typeof(SecretOrConfigSet))]
 [Union(8, typeof(VolumeRemovalSet))]
-[Union(9, typeof(StreamInvitation))]
+[Union(9, typeof(DialBackMessage))]
 [Union(10, typeof(TaskTokenSet))]
 [Union(11, typeof(PluginSet))]
 public abstract record ManagerMessage;
@@ -149,7 +149,7 @@ public sealed record Assignment
     /// <summary>A secret: never logged. Sent only until the container exists.</summary>
     [Key(10)] public string RegistryAuth { get; init; } = "";
 
-    [Key(11)] public ImmutableArray<GenericResource> Granted { get; init; } = [];
+    [Key(11)] public ImmutableArray<GenericResource> Allocated { get; init; } = [];
 
     /// <summary>The tasks whose network or volumes this task shares.</summary>
     [Key(12)] public ImmutableArray<SharedTask> Shared { get; init; } = [];
@@ -221,23 +221,23 @@ public sealed record Assignment
 
 /// <summary>
 /// A delta of the secrets and configs that the node's tasks need. They are sent before the tasks.
-/// Only for agents with <see cref="AgentAbilities.TaskFiles"/>.
+/// Only for agents with <see cref="AgentCapabilities.TaskFiles"/>.
 /// </summary>
 [MessagePackObject]
-public sealed record TaskFileSet : ManagerMessage
+public sealed record SecretOrConfigSet : ManagerMessage
 {
-    [Key(0)] public ImmutableArray<TaskFileContent> Put { get; init; } = [];
+    [Key(0)] public ImmutableArray<SecretOrConfigContent> Put { get; init; } = [];
 
     /// <summary>Files that no task on the node needs any more, which the agent must discard.</summary>
     [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
 
-    /// <summary>Sent after their tasks. Only for agents with <see cref="AgentAbilities.SecretDrivers"/>.</summary>
+    /// <summary>Sent after their tasks. Only for agents with <see cref="AgentCapabilities.SecretDrivers"/>.</summary>
     [Key(2)] public ImmutableArray<ProvidedSecret> Provided { get; init; } = [];
 }
 
 /// <summary>The content of a secret or config: never logged, and kept in memory only.</summary>
 [MessagePackObject]
-public sealed record TaskFileContent
+public sealed record SecretOrConfigContent
 {
     [Key(0)] public required FileId Id { get; init; }
 
@@ -252,7 +252,7 @@ public sealed record TaskFileContent
 
 /// <summary>Every report up to this number is durable; the agent may forget those statuses.</summary>
 [MessagePackObject]
-public sealed record StatusReceipt : ManagerMessage
+public sealed record StatusAck : ManagerMessage
 {
     [Key(0)] public ulong Number { get; init; }
 }

@@ -22,7 +22,7 @@ public sealed record PrunedFile : IStoreObject, INamespaced
 
     [Key(6)] public required FileId Id { get; init; }
 
-    public TaskFile File => (TaskFile?)Secret ?? Config!;
+    public SecretOrConfig File => (SecretOrConfig?)Secret ?? Config!;
 
     public string Key => StackRevision.PrefixOf(Namespace, Stack) + Id.Value;
 

@@ -19,7 +19,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
 
     /// <summary>A client is still sending changes, so no objects are recorded yet. Only the newest revision of a stack
     /// can be open.</summary>
-    [Key(5)] public bool IsOpen { get; init; }
+    [Key(5)] public bool IsUnfinished { get; init; }
 
     /// <summary>It was interrupted, or has failed without ever being ready.</summary>
     [Key(6)] public bool HasFailed { get; init; }
@@ -52,7 +52,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>The images of its services that a deployment has built.</summary>
     [Key(16)] public ImmutableArray<string> BuiltImages { get; init; } = [];
 
-    public bool HasSucceeded => Deployment?.WasReady ?? !(IsOpen || HasFailed);
+    public bool HasSucceeded => Deployment?.WasReady ?? !(IsUnfinished || HasFailed);
 
     public string Key => $"{PrefixOf(Namespace, Stack)}{Number:x16}";
 

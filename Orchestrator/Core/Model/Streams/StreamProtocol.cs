@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>Tells an agent with <see cref="AgentHello.SupportsStreams"/> to dial a manager. May be repeated.</summary>
 [MessagePackObject]
-public sealed record StreamInvitation : ManagerMessage
+public sealed record DialBackMessage : ManagerMessage
 {
     [Key(0)] public required string StreamId { get; init; }
 
@@ -14,20 +14,20 @@ public sealed record StreamInvitation : ManagerMessage
 
 /// <summary>Requests that the leader, which holds the agents' sessions, deliver an invitation.</summary>
 [MessagePackObject]
-public sealed record InviteRequest
+public sealed record DialBackRequest
 {
     [Key(0)] public required NodeId NodeId { get; init; }
 
-    [Key(1)] public required StreamInvitation Invitation { get; init; }
+    [Key(1)] public required DialBackMessage DialBack { get; init; }
 }
 
 [MessagePackObject]
-public sealed record InviteResponse
+public sealed record DialBackResponse
 {
-    [Key(0)] public InviteOutcome Outcome { get; init; }
+    [Key(0)] public DialBackOutcome Outcome { get; init; }
 }
 
-public enum InviteOutcome
+public enum DialBackOutcome
 {
     /// <summary>There is no leader, or it did not respond. A retry may succeed.</summary>
     NoLeader = 0,

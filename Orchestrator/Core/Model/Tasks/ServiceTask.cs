@@ -49,10 +49,10 @@ public sealed record ServiceTask : IStoreObject
     [Key(8)] public RestartRecord? Restart { get; init; }
 
     /// <summary>The generic resources, ports and shared tasks chosen at placement; null if it needs none.</summary>
-    [Key(9)] public TaskGrant? Grant
+    [Key(9)] public TaskAllocation? Allocation
     {
-        get => _rare.Grant;
-        init => _rare = value == Grant ? _rare : _rare with { Grant = value };
+        get => _rare.Allocation;
+        init => _rare = value == Allocation ? _rare : _rare with { Allocation = value };
     }
 
     /// <summary>Set when the managers decide to move the task off a node that could keep running it.</summary>
@@ -66,8 +66,8 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>After an abandoned move, the task is not moved automatically before this time.</summary>
     [Key(11)] public DateTimeOffset? StaysUntil
     {
-        get => _rare.StaysUntil;
-        init => _rare = value == StaysUntil ? _rare : _rare with { StaysUntil = value };
+        get => _rare.MoveCooldownEnd;
+        init => _rare = value == StaysUntil ? _rare : _rare with { MoveCooldownEnd = value };
     }
 
     /// <summary>One address per network, assigned at placement and held while the task holds resources.</summary>
@@ -136,7 +136,7 @@ public sealed record ServiceTask : IStoreObject
     public TaskSlot SlotKey => new(Run, Slot, PinnedNode);
 
     /// <summary>The desired state once the task may start: running for a service, complete for a job.</summary>
-    public TaskState Goal => Run == 0 ? TaskState.Running : TaskState.Complete;
+    public TaskState TargetState => Run == 0 ? TaskState.Running : TaskState.Complete;
 
     /// <summary>The node may start the task without further permission, unless it is desired to stop.</summary>
     public bool MayStart => Desired > TaskState.Ready || StartsAfter is not null;
@@ -147,7 +147,7 @@ public sealed record ServiceTask : IStoreObject
 
     /// <summary>Most tasks have none of these, and share one instance.</summary>
     private sealed record RareFields(
-        TaskGrant? Grant = null, Eviction? Eviction = null, DateTimeOffset? StaysUntil = null,
+        TaskAllocation? Allocation = null, Eviction? Eviction = null, DateTimeOffset? MoveCooldownEnd = null,
         NodeId? PinnedNode = null, ulong Run = 0, Nomination? Nomination = null, Suspension? Suspension = null,
         ulong PromotionIndex = 0, bool IsIsolated = false)
     {
@@ -161,7 +161,7 @@ public sealed record ServiceTask : IStoreObject
 public readonly record struct TaskSlot(ulong Run, int Number, NodeId? Node);
 
 [MessagePackObject]
-public sealed record TaskGrant
+public sealed record TaskAllocation
 {
     /// <summary>Generic resources such as GPUs: each named unit, and a count for kinds without names.</summary>
     [Key(0)] public ImmutableArray<GenericResource> Generic { get; init; } = [];

@@ -129,8 +129,8 @@ public sealed record TaskStatus
         this with { Error = error, StoredDetails = error.Length == 0 ? null : details ?? TaskError.Other };
 
     /// <summary>Whether the error is that the runtime could not mount this host path, or one within it.</summary>
-    public bool CannotMount(string path) => StoredDetails is { HostPath: var refused }
-        ? MountSources.Overlap(path, refused)
+    public bool CannotMount(string path) => StoredDetails is { HostPath: var rejected }
+        ? MountSources.Overlap(path, rejected)
         : LegacyMessages.CannotMount(this, path);
 
     /// <summary>Immutable arrays compare by reference, so this also treats all empty arrays as equal.</summary>

@@ -10,7 +10,7 @@ public static class ImageVolumes
 
     /// <param name="declared">the <c>VOLUME</c> paths of the container's image</param>
     /// <returns>the paths without a mount, sorted and safe to print</returns>
-    public static IEnumerable<string> Uncovered(ContainerSpec container, IEnumerable<string> declared) => declared
+    public static IEnumerable<string> Unmounted(ContainerSpec container, IEnumerable<string> declared) => declared
         .Select(Normalize).Except(container.Mounts.Select(mount => Normalize(mount.Target)))
         .Where(path => !path.Any(char.IsControl)).Order(StringComparer.Ordinal).Take(MaxPaths);
 

@@ -8,7 +8,7 @@ public static class Uploads
     public const string Feature = "uploaded project files";
 
     /// <summary>The agent feature flag that uploads need: the one of version 0.4, which introduced them.</summary>
-    public const AgentAbilities Ability = AgentAbilities.DataSafety;
+    public const AgentCapabilities Capability = AgentCapabilities.DataSafety;
 
     public static bool IsUpload(this FileReference secret) =>
         secret.Target.StartsWith(UploadNames.Target, StringComparison.Ordinal);

@@ -41,7 +41,7 @@ public sealed record Volume : IStoreObject, INamespaced
     [Key(10)] public bool IsLabelled { get; init; }
 
     /// <summary>Id of the pending <see cref="VolumeRemoval"/>; empty if there is none.</summary>
-    [Key(11)] public string Removal { get; init; } = "";
+    [Key(11)] public string RemovalId { get; init; } = "";
 
     /// <summary>Describes the last failover to this copy, or a failed removal. Each new text emits an event.</summary>
     [Key(12)] public string Warning { get; init; } = "";
@@ -52,8 +52,8 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>A move or a restore has not finished writing this copy. It is also stale, and never mounted.</summary>
     [Key(14)] public bool IsIncomplete { get; init; }
 
-    /// <summary>The <see cref="DataId"/> of the copy that a move or a restore replaced with this one.</summary>
-    [Key(15)] public string Origin { get; init; } = "";
+    /// <summary>The <see cref="LineageId"/> of the copy that a move or a restore replaced with this one.</summary>
+    [Key(15)] public string StoredDataId { get; init; } = "";
 
     /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
     [Key(16)] public long StoredGeneration { get; init; }
@@ -69,7 +69,7 @@ public sealed record Volume : IStoreObject, INamespaced
         StoredGeneration > 0 ? StoredGeneration : Meta.CreatedAt.ToUnixTimeMilliseconds() + (IsStale ? 1 : 0);
 
     /// <summary>Identifies the data. A move keeps this ID, whereas a reset to an empty volume changes it.</summary>
-    public string DataId => Origin.Length > 0 ? Origin : Id;
+    public string LineageId => StoredDataId.Length > 0 ? StoredDataId : Id;
 
     public string Key => $"{Name}/{NodeId.Value}/{EngineName}";
 
@@ -81,7 +81,7 @@ public sealed record Volume : IStoreObject, INamespaced
     public string DisplayName => EngineNames.DisplayName(Name);
 
     /// <summary>Tasks may mount this copy.</summary>
-    public bool IsActive => !IsStale && Removal.Length == 0;
+    public bool IsActive => !IsStale && RemovalId.Length == 0;
 
     /// <summary>Every task that mounts the name runs on this node, as with a bound local PersistentVolume.</summary>
     public bool IsBound => IsActive && !IsPerNode;
@@ -152,7 +152,7 @@ public sealed record EngineVolume
 [MessagePackObject]
 public sealed record VolumeRemovalResult
 {
-    [Key(0)] public required string Removal { get; init; }
+    [Key(0)] public required string RemovalId { get; init; }
 
     /// <summary>Empty if the volume is gone.</summary>
     [Key(1)] public string Error { get; init; } = "";

@@ -14,8 +14,8 @@ public sealed record VolumeIdentity
     /// <inheritdoc cref="Volume.Name"/>
     [Key(1)] public required string Name { get; init; }
 
-    /// <inheritdoc cref="Volume.Origin"/>
-    [Key(2)] public string Origin { get; init; } = "";
+    /// <inheritdoc cref="Volume.StoredDataId"/>
+    [Key(2)] public string StoredDataId { get; init; } = "";
 
     /// <inheritdoc cref="Volume.Generation"/>
     [Key(3)] public long Generation { get; init; }
@@ -37,11 +37,11 @@ public sealed record VolumeIdentity
     [Key(9)] public VolumeSuccessor? Successor { get; init; }
 
     /// <summary>The ID of the cluster restore after which it was issued; null if there was none. Not signed.</summary>
-    [Key(10)] public string? Fork { get; init; }
+    [Key(10)] public string? RestoreId { get; init; }
 
     public static VolumeIdentity Of(Volume copy) => new()
     {
-        Id = copy.Id, Name = copy.Name, Origin = copy.Origin, Generation = copy.Generation, IsStale = copy.IsStale,
+        Id = copy.Id, Name = copy.Name, StoredDataId = copy.StoredDataId, Generation = copy.Generation, IsStale = copy.IsStale,
         IsPerNode = copy.IsPerNode, Slots = [.. copy.Slots.Take(MaxSlots)], IsIncomplete = copy.IsIncomplete,
     };
 
@@ -57,7 +57,7 @@ public sealed record VolumeSuccessor
 {
     [Key(0)] public required string Id { get; init; }
 
-    [Key(1)] public string Origin { get; init; } = "";
+    [Key(1)] public string StoredDataId { get; init; } = "";
 
     [Key(2)] public long Generation { get; init; }
 
@@ -69,13 +69,13 @@ public sealed record VolumeSuccessor
 
     public static VolumeSuccessor Of(VolumeIdentity current) => new()
     {
-        Id = current.Id, Origin = current.Origin, Generation = current.Generation, IsPerNode = current.IsPerNode,
+        Id = current.Id, StoredDataId = current.StoredDataId, Generation = current.Generation, IsPerNode = current.IsPerNode,
         Slots = current.Slots, Signature = current.Signature,
     };
 
     public VolumeIdentity ToIdentity(string name) => new()
     {
-        Id = Id, Name = name, Origin = Origin, Generation = Generation, IsPerNode = IsPerNode, Slots = Slots,
+        Id = Id, Name = name, StoredDataId = StoredDataId, Generation = Generation, IsPerNode = IsPerNode, Slots = Slots,
         Signature = Signature,
     };
 }

@@ -46,14 +46,14 @@ public sealed record VolumeReference
 
 /// <summary>
 /// All pending volume removals and metadata updates for a node. Each message replaces the previous one. It is sent only
-/// to agents with <see cref="AgentAbilities.Volumes"/>, which report results in their <see cref="VolumeInventory"/>.
+/// to agents with <see cref="AgentCapabilities.Volumes"/>, which report results in their <see cref="VolumeInventory"/>.
 /// </summary>
 [MessagePackObject]
 public sealed record VolumeRemovalSet : ManagerMessage
 {
     [Key(0)] public ImmutableArray<VolumeRemoval> Removals { get; init; } = [];
 
-    /// <summary>Only for agents with <see cref="AgentAbilities.DataSafety"/>.</summary>
+    /// <summary>Only for agents with <see cref="AgentCapabilities.DataSafety"/>.</summary>
     [Key(1)] public ImmutableArray<VolumeIdentityUpdate> Identities { get; init; } = [];
 }
 

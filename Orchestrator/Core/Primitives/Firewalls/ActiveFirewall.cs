@@ -35,13 +35,13 @@ public abstract class ActiveFirewall
     }
 
     /// <returns>empty if the firewall allows everything that is needed</returns>
-    public IReadOnlyList<string> CommandsFor(FirewallNeeds needs)
+    public IReadOnlyList<string> CommandsFor(RequiredPorts required)
     {
         // Unencrypted overlay traffic has no authentication, so its ports are opened only to nodes.
-        var needed = needs.Peers.Select(peer => new Inbound(peer, needs.DataPort, "udp"))
-            .Concat(needs.UnencryptedPeers.Select(peer => new Inbound(peer, needs.DataPort + 1, "udp")));
-        if (needs.ClusterPort is { } port)
-            needed = needs.Peers.DefaultIfEmpty().Select(peer => new Inbound(peer, port, "tcp")).Concat(needed);
+        var needed = required.Peers.Select(peer => new Inbound(peer, required.DataPort, "udp"))
+            .Concat(required.UnencryptedPeers.Select(peer => new Inbound(peer, required.DataPort + 1, "udp")));
+        if (required.ClusterPort is { } port)
+            needed = required.Peers.DefaultIfEmpty().Select(peer => new Inbound(peer, port, "tcp")).Concat(needed);
         return [.. Allow([.. needed.Where(traffic => !Allows(traffic))]).Distinct()];
     }
 

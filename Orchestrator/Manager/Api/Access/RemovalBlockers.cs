@@ -14,11 +14,11 @@ internal static class RemovalBlockers
     /// <exception cref="ApiException">the subject is in use; the message names the first objects</exception>
     public static void RequireNone(StateSnapshot state, string prefix, string subject)
     {
-        string[] names = [.. state.Claims.StartingWith(prefix).Take(MaxNamed + 1).Select(claim =>
+        string[] names = [.. state.IndexEntries.StartingWith(prefix).Take(MaxNamed + 1).Select(entry =>
         {
             var kind = StoredKinds.ByTable[
-                int.Parse(claim.Key[prefix.Length..].Split('/')[0], CultureInfo.InvariantCulture)];
-            return $"{kind.Name} {AuditNames.NameOf(kind.Find(state, claim.Value)) ?? claim.Value}";
+                int.Parse(entry.Key[prefix.Length..].Split('/')[0], CultureInfo.InvariantCulture)];
+            return $"{kind.Name} {AuditNames.NameOf(kind.Find(state, entry.Value)) ?? entry.Value}";
         })];
         if (names.Length > 0)
             throw ApiException.Conflict(

@@ -45,9 +45,9 @@ internal static class RoleBindings
                 throw ApiException.Bad($"role {binding.Role} does not exist: see swarmnet role ls");
             RequireCallerHas(caller, state, [binding], $"it is part of the role {binding}");
             if (state.All(StoredKinds.Roles).TryGetValue(binding.Role, out var role))
-                required.Add(Change.Require(role));
+                required.Add(Change.Precondition(role));
             if (binding.Namespace is not (Namespaces.All or Namespaces.Default))
-                required.Add(Change.Require(state.All(StoredKinds.Namespaces).GetValueOrDefault(binding.Namespace)
+                required.Add(Change.Precondition(state.All(StoredKinds.Namespaces).GetValueOrDefault(binding.Namespace)
                     ?? throw ApiException.Bad(
                         $"namespace {binding.Namespace} does not exist: create it with swarmnet namespace create")));
         }

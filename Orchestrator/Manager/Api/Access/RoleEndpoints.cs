@@ -78,7 +78,7 @@ internal sealed class RoleEndpoints(ApiContext context)
         await context.RequireManager(http).CommitAsync(state =>
         {
             var role = FindEditable(http, state);
-            RemovalBlockers.RequireNone(state, Claim.OnRole(role.Name), $"role {role.Name}");
+            RemovalBlockers.RequireNone(state, IndexKey.OnRole(role.Name), $"role {role.Name}");
             return [Change.Delete(role)];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);

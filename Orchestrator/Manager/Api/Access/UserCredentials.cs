@@ -17,7 +17,7 @@ internal static class UserCredentials
     public static CredentialCheck CheckOf(string digest) => (state, now) =>
     {
         // Claims is the store's secondary index. This entry maps a credential's digest to its user.
-        if (!state.Claims.TryGetValue(Claim.Credential(digest), out var id))
+        if (!state.IndexEntries.TryGetValue(IndexKey.Credential(digest), out var id))
             return null;
         var user = state.All(StoredKinds.Users)[id];
         var credential = user.Credentials.First(stored => stored.Digest == digest);

@@ -83,7 +83,7 @@ internal sealed class UserEndpoints(ApiContext context)
         await manager.CommitAsync(state =>
         {
             var (settings, now) = (state.Access!, manager.Time.GetUtcNow());
-            List<Change> changes = [Change.Require(settings)];
+            List<Change> changes = [Change.Precondition(settings)];
             var user = owner(state, changes);
             var hasRole =
                 user.Bindings.Any(item => item.Namespace == request.Namespace || item.Namespace == Namespaces.All);

@@ -35,7 +35,7 @@ internal static class WriteAdmission
         if (state.Access is null)
             return changes;
         return ImmutableArray.CreateRange(changes, change =>
-            change is { BasedOn: 0, Value: ServiceRevision { Author: "" } revision } // version 0: newly created
+            change is { BaseVersion: 0, Value: ServiceRevision { Author: "" } revision } // version 0: newly created
                 ? change with { Value = revision with { Author = caller.Name } }
                 : change);
     }

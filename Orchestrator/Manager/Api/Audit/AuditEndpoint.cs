@@ -31,7 +31,7 @@ internal sealed class AuditEndpoint(ApiContext context)
         var (self, named) = (context.Node.Status.NodeId, http.Argument("node"));
         var manager = context.Manager;
         if (manager is null && named.Length > 0)
-            throw NodeRefusals.NotManager(context.Node.Status);
+            throw NodeRoleErrors.NotManager(context.Node.Status);
         Node[] nodes = named.Length > 0
             ? [Lookups.Node(manager!.Store.Current, named)]
             : [.. manager?.Store.Current.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];

@@ -23,7 +23,7 @@ internal static class AuditNames
         List<string> names = [];
         foreach (var change in changes)
         {
-            if (change.Kind == ChangeKind.Require || !tables.Contains(change.Table) || names.Count == MaxObjects)
+            if (change.Kind == ChangeKind.Precondition || !tables.Contains(change.Table) || names.Count == MaxObjects)
                 continue;
             var text = Describe(state, change);
             if (text.Length > 0 && !names.Contains(text))
@@ -42,13 +42,13 @@ internal static class AuditNames
         Service service => service.Spec.Name,
         SwarmNetwork network => network.Spec.Name,
         ServiceNameRecord name => name.Spec.Name,
-        TaskFile file => file.Name,
+        SecretOrConfig file => file.Name,
         Volume volume => EngineNames.DisplayName(volume.Name),
         VolumeMove move => string.Join(", ", move.Volumes.Select(EngineNames.DisplayName)),
         Node node => node.Description.Hostname,
         ServiceAccount account => account.Name,
-        User or Hook or StandaloneContainer => value.UniqueName,
-        ClusterNamespace or CustomRole or IdentityProvider or WebUiToken or ServiceHook => value.Key,
+        User or EventWebhook or StandaloneContainer => value.UniqueName,
+        ClusterNamespace or CustomRole or IdentityProvider or WebUiToken or DeployWebhook => value.Key,
         _ => null,
     };
 
@@ -80,7 +80,7 @@ internal static class AuditNames
     private static string? NameIn(StateSnapshot state, IStoreObject? value) => value switch
     {
         ServiceTask task => NameIn(state, state.Service(task.ServiceId)),
-        ServiceHook hook when state.Service(hook.ServiceId) is { } service => $"{hook.Key} of {service.Spec.Name}",
+        DeployWebhook webhook when state.Service(webhook.ServiceId) is { } service => $"{webhook.Key} of {service.Spec.Name}",
         INamespaced namespaced when state.Scope is null && NameOf(value) is { } name =>
             Namespaces.Qualify(namespaced.Namespace, name),
         _ => NameOf(value),

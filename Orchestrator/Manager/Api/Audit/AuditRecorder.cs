@@ -34,8 +34,8 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     /// <summary>Trusts <see cref="FromHeader"/> only on the daemon's own Unix socket, and only with a token.</summary>
     public static string ClientOf(HttpContext http)
     {
-        var isOwnSocket = http.Connection.RemoteIpAddress is null && RawConnection.KindOf(http) == ApiSocketKind.Own;
-        if (isOwnSocket && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
+        var isDaemonSocket = http.Connection.RemoteIpAddress is null && RawConnection.KindOf(http) == ApiSocketKind.Daemon;
+        if (isDaemonSocket && http.Request.Headers.ContainsKey(ApiAuthenticator.TokenHeader)
             && IPAddress.TryParse(http.Request.Headers[FromHeader].ToString(), out var browser))
             return browser.ToString();
         return http.Features.Get<RawConnection>() is { } connection ? connection.Peer ??= PeerOf(http) : PeerOf(http);
@@ -167,7 +167,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     {
         if (http.Connection.RemoteIpAddress is { } address)
             return ClientAddress.Unmap(address).ToString();
-        if (RawConnection.KindOf(http) != ApiSocketKind.Own)
+        if (RawConnection.KindOf(http) != ApiSocketKind.Daemon)
             return "task socket";
         return UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}" : "socket";
     }

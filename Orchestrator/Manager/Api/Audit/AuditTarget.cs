@@ -68,7 +68,7 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
     public void OnProposal(StateSnapshot state, ImmutableArray<Change> changes)
     {
         HasProposed = true;
-        StartsOperation = changes.Any(change => change is { BasedOn: 0, Value: BackupRun or VolumeMove });
+        StartsOperation = changes.Any(change => change is { BaseVersion: 0, Value: BackupRun or VolumeMove });
         if (request.RequiredPermission() is { } permission)
             Changed = AuditNames.OfChanges(permission, state, changes) ?? Changed;
     }

@@ -37,7 +37,7 @@ internal static class RequestedNames
         NetworkCreateDto network => network.Name,
         ServiceNameSpecDto name => name.Name,
         ServiceAccountRequestDto account => account.Name,
-        HookSpecDto hook => hook.Name,
+        HookSpecDto webhook => webhook.Name,
         NamespaceDto ns => ns.Name,
         RoleRequestDto role => role.Name,
         UserRequestDto user => user.Name,

@@ -34,10 +34,10 @@ internal static class AutoscalingExplanation
             Min = policy.Min,
             Max = policy.Max,
             Replicas = current,
-            Metrics = [.. metrics.Select(Write)],
+            Metrics = [.. metrics.Select(ToDto)],
             Prediction = prediction,
             Note = NoteOf(state, service, policy, metrics, prediction),
-            Decisions = [.. (state.AutoscalerOf(service.Id)?.Decisions ?? []).Select(Write)],
+            Decisions = [.. (state.AutoscalerOf(service.Id)?.Decisions ?? []).Select(ToDto)],
         };
     }
 
@@ -82,7 +82,7 @@ internal static class AutoscalingExplanation
             + $"{DurationSyntax.Format(Wire.Nanoseconds(rules.Window))} ({direction}-window)";
     }
 
-    private static AutoscalingMetricDto Write(MetricVerdict metric) => new()
+    private static AutoscalingMetricDto ToDto(MetricVerdict metric) => new()
     {
         Name = AutoscaleSyntax.KeyOf(metric.Metric),
         Value = metric.Value,
@@ -93,7 +93,7 @@ internal static class AutoscalingExplanation
         Message = ScalingText.Of(metric),
     };
 
-    private static AutoscalingDecisionDto Write(ScalingDecision decision) => new()
+    private static AutoscalingDecisionDto ToDto(ScalingDecision decision) => new()
     {
         At = decision.At,
         From = decision.From,
@@ -106,7 +106,7 @@ internal static class AutoscalingExplanation
             ScalingLimit.MissingData => "missing-data",
             var limit => limit.ToString().ToLowerInvariant(),
         },
-        Metrics = [.. decision.Metrics.Select(Write)],
+        Metrics = [.. decision.Metrics.Select(ToDto)],
         Message = decision.Message,
     };
 }

@@ -19,11 +19,11 @@ internal static class ForecastExplanation
         return new()
         {
             Replicas = forecast.FloorAt(now, policy, service.Spec, (int)state.ReplicasOf(service)),
-            Forecasts = [.. forecast.Metrics.Select(metric => Write(metric, now))],
+            Forecasts = [.. forecast.Metrics.Select(metric => ToDto(metric, now))],
         };
     }
 
-    private static ForecastDto Write(MetricForecast metric, DateTimeOffset now)
+    private static ForecastDto ToDto(MetricForecast metric, DateTimeOffset now)
     {
         var (forecast, peak) = (metric.Forecast, metric.Forecast.PeakAt(now));
         var isTested = forecast.Model != ForecastModel.None;

@@ -62,7 +62,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         HttpContext http, StateSnapshot state, IEnumerable<BackupRun> runs, IEnumerable<string> warnings) =>
         Respond.JsonAsync(http, new BackupResponseDto
         {
-            Runs = [.. runs.Select(run => BackupMapper.Write(run, state))], Warnings = [.. warnings],
+            Runs = [.. runs.Select(run => BackupMapper.ToDto(run, state))], Warnings = [.. warnings],
         }, VolumeBackupJson.Wire.BackupResponseDto);
 
     private Task ListAsync(HttpContext http)
@@ -72,7 +72,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         IReadOnlyList<BackupPolicyDto> list =
         [
             .. catalog.Policies.Where(policy => !policy.IsCluster)
-                .Select(policy => BackupMapper.Write(policy, catalog, manager.Time.GetUtcNow())),
+                .Select(policy => BackupMapper.ToDto(policy, catalog, manager.Time.GetUtcNow())),
         ];
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto);
     }
@@ -83,7 +83,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var state = manager.State;
         var policy = new BackupWrites(manager, state, NameOf(http, manager)).Policy;
         return Respond.JsonAsync(
-            http, BackupMapper.Write(policy, new BackupCatalog(state), manager.Time.GetUtcNow()),
+            http, BackupMapper.ToDto(policy, new BackupCatalog(state), manager.Time.GetUtcNow()),
             VolumeBackupJson.Wire.BackupPolicyDto);
     }
 
@@ -117,7 +117,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var state = manager.State;
         var runs = new BackupWrites(manager, state, NameOf(http, manager)).Runs;
-        IReadOnlyList<BackupRunDto> list = [.. runs.Select(run => BackupMapper.Write(run, state))];
+        IReadOnlyList<BackupRunDto> list = [.. runs.Select(run => BackupMapper.ToDto(run, state))];
         return Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListBackupRunDto);
     }
 
@@ -185,7 +185,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             var acceptance = new SnapshotAcceptance(state, new BackupCatalog(state), ns, name, result.Snapshots);
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list =
-                [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, acceptance))];
+                [.. result.Snapshots.Select(snapshot => BackupMapper.ToDto(snapshot, owners, acceptance))];
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally

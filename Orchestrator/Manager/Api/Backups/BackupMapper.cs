@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>Converts backup records to API DTOs. The API calls a database replica a "member".</summary>
 internal static class BackupMapper
 {
-    public static BackupStatusDto Write(BackupStatus status) => new()
+    public static BackupStatusDto ToDto(BackupStatus status) => new()
     {
         Volume = status.Volume,
         LastBackup = status.LastBackup,
@@ -19,13 +19,13 @@ internal static class BackupMapper
         Warning = status.Warning,
     };
 
-    public static BackupPolicyDto Write(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now) =>
-        Write(RecordedBackupPolicy.Of(policy), policy.Stack) with
+    public static BackupPolicyDto ToDto(BackupPolicy policy, BackupCatalog catalog, DateTimeOffset now) =>
+        ToDto(RecordedBackupPolicy.Of(policy), policy.Stack) with
         {
-            Status = [.. catalog.StatusOf(policy, now).Select(Write)],
+            Status = [.. catalog.StatusOf(policy, now).Select(ToDto)],
         };
 
-    public static BackupPolicyDto Write(RecordedBackupPolicy policy, string stack)
+    public static BackupPolicyDto ToDto(RecordedBackupPolicy policy, string stack)
     {
         var isCluster = policy.Volume.Length == 0;
         var (settings, repository, keep) = (policy.Settings, policy.Settings.Repository, policy.Settings.Retention);
@@ -64,7 +64,7 @@ internal static class BackupMapper
         };
     }
 
-    public static BackupRunDto Write(BackupRun run, StateSnapshot state) => new()
+    public static BackupRunDto ToDto(BackupRun run, StateSnapshot state) => new()
     {
         Id = run.Id,
         Volume = run.Volume,
@@ -88,7 +88,7 @@ internal static class BackupMapper
     };
 
     /// <param name="acceptance">identifies the snapshots that were taken after the volume's data was replaced</param>
-    public static VolumeSnapshotDto Write(
+    public static VolumeSnapshotDto ToDto(
         ResticSnapshot snapshot, BackupOwners owners, SnapshotAcceptance acceptance) => new()
     {
         Id = snapshot.Id, Time = snapshot.Time, Kind = SnapshotNames.KindOf(snapshot), Bytes = snapshot.Bytes,

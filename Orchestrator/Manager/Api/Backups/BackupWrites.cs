@@ -74,7 +74,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             Passphrase = name.Length > 0 ? "" : Passphrases.ValidateNew(dto.Passphrase ?? old?.Passphrase),
         };
         var secrets = settings.Repository.Secrets().Select(secret => state.In(_ns).SecretNamed(secret)!);
-        var secretsUnchanged = secrets.DistinctBy(secret => secret.Id).Select(Change.Require);
+        var secretsUnchanged = secrets.DistinctBy(secret => secret.Id).Select(Change.Precondition);
         return [old is null ? Change.Create(policy) : Change.Update(policy), .. secretsUnchanged];
     }
 

@@ -30,7 +30,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         if (dto.Repository is not null)
             manager.Require(new(Verb.Create, "volume-backup"), "the request names a repository");
         // If no service mounts the target volume, a temporary (scratch) clone of sourceTask loads the dump.
-        var sourceTask = planner.TaskToCloneForScratch(source);
+        var sourceTask = planner.TaskToCloneForRestore(source);
         var run = NewRun(source, writes, command, commandVolume: sourceTask is null ? name : source);
         BackupRequests.VolumeName(_ns, name); // throws if the name is invalid
         if (command.IsEmpty)
@@ -39,7 +39,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             return planner.Place(run);
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
         RequireAccessToTasksOf(source);
-        return planner.InScratchService(run, sourceTask);
+        return planner.InTemporaryService(run, sourceTask);
     }
 
     /// <param name="commandVolume">the command is authorized like an exec in the tasks that mount this volume</param>

@@ -11,14 +11,14 @@ internal static class AcmeSettingsWrites
 {
     private const int MaxTextLength = 1024;
 
-    public static AcmeSettingsDto Write(StateSnapshot state)
+    public static AcmeSettingsDto ToDto(StateSnapshot state)
     {
         var settings = CertificateSources.SettingsOf(state);
         return new AcmeSettingsDto
         {
             Directory = settings.DirectoryUrl, Email = settings.Email, Root = settings.Roots,
             EabKeyId = settings.EabKeyId, Account = ServedCertificates.AccountOf(state)?.Url ?? "",
-            Dns = [.. settings.DnsDomains.Select(domain => DnsDomainWrites.Write(state, domain))],
+            Dns = [.. settings.DnsDomains.Select(domain => DnsDomainWrites.ToDto(state, domain))],
         };
     }
 

@@ -33,7 +33,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
         IReadOnlyList<CertificateDto> list =
         [
             .. state.All(StoredKinds.Certificates).Values.Where(row => CertificateStatuses.IsVisible(state, row))
-                .Select(row => Write(row, services, now)),
+                .Select(row => ToDto(row, services, now)),
         ];
         return Respond.JsonAsync(http, list, CertificateJson.Wire.IReadOnlyListCertificateDto);
     }
@@ -42,7 +42,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var row = Find(state, http);
-        var certificate = Write(row, ServicesByHost(state), context.Time.GetUtcNow());
+        var certificate = ToDto(row, ServicesByHost(state), context.Time.GetUtcNow());
         return Respond.JsonAsync(
             http, certificate with { Chain = row.Current?.Chain }, CertificateJson.Wire.CertificateDto);
     }
@@ -65,7 +65,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
     }
 
     private Task ReadSettingsAsync(HttpContext http) => Respond.JsonAsync(
-        http, AcmeSettingsWrites.Write(context.RequireManager(http).State), CertificateJson.Wire.AcmeSettingsDto);
+        http, AcmeSettingsWrites.ToDto(context.RequireManager(http).State), CertificateJson.Wire.AcmeSettingsDto);
 
     private async Task UpdateSettingsAsync(HttpContext http)
     {
@@ -82,7 +82,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
     private static DomainCertificate WithRenewalRequest(StateSnapshot state, DomainCertificate row, DateTimeOffset now)
     {
         var settings = CertificateSources.SettingsOf(state);
-        var refusal = row switch
+        var rejection = row switch
         {
             { Source: CertificateSource.None } => "no service uses it",
             { Source: CertificateSource.Secret } =>
@@ -90,12 +90,12 @@ internal sealed class CertificateEndpoints(ApiContext context)
             { Failure: { IsRateLimited: true, RetryAt: { } at } failure }
                 when at > now && failure.SettingsVersion == settings.Meta.Version =>
                 $"the CA's rate limit lasts until {at.ToString("u", CultureInfo.InvariantCulture)}",
-            { Source: CertificateSource.Acme } => CertificateSources.AcmeRefusal(settings, row.Host, row.Namespace)
-                ?? CertificateSources.StagingRefusal(settings, row, now),
+            { Source: CertificateSource.Acme } => CertificateSources.AcmeRejection(settings, row.Host, row.Namespace)
+                ?? CertificateSources.StagingRejection(settings, row, now),
             _ => null,
         };
-        return refusal is not null
-            ? throw ApiException.Conflict($"cannot renew the certificate for {row.Host}: {refusal}")
+        return rejection is not null
+            ? throw ApiException.Conflict($"cannot renew the certificate for {row.Host}: {rejection}")
             : row with
             {
                 Meta = row.Meta.Touched(now),
@@ -116,7 +116,7 @@ internal sealed class CertificateEndpoints(ApiContext context)
         .SelectMany(service => CertificateSources.HostsOf(service.Spec).Select(host => (host, service.Spec.Name)))
         .ToLookup(pair => pair.host, pair => pair.Name, StringComparer.Ordinal);
 
-    private static CertificateDto Write(DomainCertificate row, ILookup<string, string> services, DateTimeOffset now)
+    private static CertificateDto ToDto(DomainCertificate row, ILookup<string, string> services, DateTimeOffset now)
     {
         var status = CertificateStatuses.Of(row, now);
         return new CertificateDto

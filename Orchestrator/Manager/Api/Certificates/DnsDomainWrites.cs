@@ -18,11 +18,11 @@ internal static class DnsDomainWrites
     public static bool IsRequested(AcmeSettingsDto request) =>
         request is { DnsAdd.Count: > 0 } or { DnsRemove.Count: > 0 };
 
-    public static DnsDomainDto Write(StateSnapshot state, DnsDomain domain) => new()
+    public static DnsDomainDto ToDto(StateSnapshot state, DnsDomain domain) => new()
     {
         Domain = domain.Name,
         Provider = domain.Provider,
-        Secret = state.Unscoped.Secrets.GetValueOrDefault(domain.Secret.Value) is { } secret
+        Secret = state.AllNamespaces.Secrets.GetValueOrDefault(domain.Secret.Value) is { } secret
             ? $"{Namespaces.FromStored(secret.Namespace)}/{secret.Name}"
             : "",
         Namespaces = [.. domain.AllowedNamespaces.Select(Namespaces.FromStored)],
@@ -37,7 +37,7 @@ internal static class DnsDomainWrites
         foreach (var name in Items(request.DnsRemove).Select(ReadName).Distinct())
             if (!domains.Remove(name))
                 throw ApiException.Missing($"DNS domain {name} not found: see 'swarmnet certificate settings'");
-        foreach (var domain in Items(request.DnsAdd).Select(dto => Read(state.Unscoped, dto, caller.Namespace)))
+        foreach (var domain in Items(request.DnsAdd).Select(dto => FromDto(state.AllNamespaces, dto, caller.Namespace)))
             domains[domain.Name] = domain;
         if (domains.Count > MaxItems)
             throw ApiException.Bad($"at most {MaxItems} domains can use DNS-01");
@@ -49,7 +49,7 @@ internal static class DnsDomainWrites
 
     private static void RequireNoLostCertificate(StateSnapshot state, AcmeSettings next)
     {
-        if (CertificateSources.RefusedBy(state, next).FirstOrDefault() is not ({ } service, var host))
+        if (CertificateSources.RejectedBy(state, next).FirstOrDefault() is not ({ } service, var host))
             return;
         var remedy = next.DnsDomainOf(host) is { } owner
             ? $"add namespace={Namespaces.FromStored(service.Namespace)} to the domain {owner.Name}"
@@ -62,7 +62,7 @@ internal static class DnsDomainWrites
     /// <summary>Moves the domains that use a secret to its next version, which also retries failed orders.</summary>
     /// <exception cref="ApiException">the caller is not an administrator, or the data is invalid</exception>
     public static Change[] Rotate(
-        StateSnapshot state, TaskFile current, TaskFile next, Caller caller, DateTimeOffset now)
+        StateSnapshot state, SecretOrConfig current, SecretOrConfig next, Caller caller, DateTimeOffset now)
     {
         DnsDomain[] users = [.. new InUse(state).DnsDomainsOf(current)];
         if (users.Length == 0)
@@ -88,7 +88,7 @@ internal static class DnsDomainWrites
             throw ApiException.Bad($"secret {secret.Name} is not usable for a DNS provider: {problem}");
     }
 
-    private static DnsDomain Read(StateSnapshot state, DnsDomainDto domain, string ns)
+    private static DnsDomain FromDto(StateSnapshot state, DnsDomainDto domain, string ns)
     {
         if (domain.Provider.Length is 0 or > MaxProviderLength
             || !domain.Provider.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))

@@ -10,7 +10,7 @@ internal static class AddressSettings
     private const uint FirstDataPort = 1024;
     private const uint LastDataPort = 49151;
 
-    public static ClusterSpec Read(SwarmInitDto dto, ClusterSpec spec)
+    public static ClusterSpec FromDto(SwarmInitDto dto, ClusterSpec spec)
     {
         var pools = Wire.Strings(dto.DefaultAddrPool);
         var size = dto.SubnetSize == 0 ? Defaults.SubnetSize : (int)Math.Min(dto.SubnetSize, int.MaxValue);

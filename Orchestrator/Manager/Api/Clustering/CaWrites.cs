@@ -22,7 +22,7 @@ internal static class CaWrites
             throw ApiException.Conflict("a CA rotation is already in progress"
                 + (PendingNodes(state) is [_, ..] pending ? $", and is waiting for {Summarize(pending)}" : ""));
         var unable = Names(state.Nodes.Values.Where(node => !node.Status.HasLeft
-            && (node.Tls is null || !node.Description.Abilities.HasFlag(AgentAbilities.CaRotation))));
+            && (node.Tls is null || !node.Description.Capabilities.HasFlag(AgentCapabilities.CaRotation))));
         if (unable.Length > 0)
             throw ApiException.Unavailable(
                 $"the CA cannot be rotated yet, because {Summarize(unable)} cannot follow: a node must have "

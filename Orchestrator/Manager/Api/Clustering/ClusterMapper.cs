@@ -25,13 +25,13 @@ internal static class ClusterMapper
     private static readonly TimeSpan MinLifetime = TimeSpan.FromHours(1);
 
     /// <param name="withTokens">true only for the endpoint that returns the join tokens</param>
-    public static SwarmDto Write(Cluster cluster, ClusterTrust trust, bool withTokens) => new()
+    public static SwarmDto ToDto(Cluster cluster, ClusterTrust trust, bool withTokens) => new()
     {
         Id = cluster.Id.Value,
         Version = Meta.Version(cluster.Meta),
         CreatedAt = cluster.Meta.CreatedAt,
         UpdatedAt = cluster.Meta.UpdatedAt,
-        Spec = Write(cluster.Spec),
+        Spec = ToDto(cluster.Spec),
         TlsInfo = trust.OfCluster,
         RootRotationInProgress = cluster.Rotation is not null,
         DefaultAddrPool = FreeSubnets.PoolsOf(cluster.Spec),
@@ -42,7 +42,7 @@ internal static class ClusterMapper
 
     /// <summary>Applies the request to the spec. Zero or missing values keep the current setting.</summary>
     /// <exception cref="ApiException">a value is invalid or unsupported</exception>
-    public static ClusterSpec Read(SwarmSpecDto dto, ClusterSpec current)
+    public static ClusterSpec FromDto(SwarmSpecDto dto, ClusterSpec current)
     {
         RejectUnsupported(dto);
         var labels = Wire.Strings(dto.Labels);
@@ -66,7 +66,7 @@ internal static class ClusterMapper
         return problem is null ? PrometheusSettings.Read(read, current) : throw ApiException.Bad(problem);
     }
 
-    private static SwarmSpecDto Write(ClusterSpec spec) => new()
+    private static SwarmSpecDto ToDto(ClusterSpec spec) => new()
     {
         Name = Cluster.DefaultName,
         Labels = spec.Labels,

@@ -20,7 +20,7 @@ internal static class ClusterWrites
             throw ApiException.OutOfSequence();
         var next = cluster with
         {
-            Spec = ClusterMapper.Read(spec, cluster.Spec),
+            Spec = ClusterMapper.FromDto(spec, cluster.Spec),
             Meta = cluster.Meta.Touched(manager.Time.GetUtcNow()),
         };
         TextChecks.Labels("Labels", next.Spec.Labels, cluster.Spec.Labels);

@@ -27,7 +27,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).Store.Current;
         var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
-        var dto = ClusterMapper.Write(cluster, context.TlsInfo.Write(cluster), withTokens: true);
+        var dto = ClusterMapper.ToDto(cluster, context.TlsInfo.Write(cluster), withTokens: true);
         dto.RootRotationPendingNodes = Wire.OrNull(CaWrites.PendingNodes(state));
         return Respond.JsonAsync(http, dto, WireJson.Default.SwarmDto);
     }
@@ -36,10 +36,10 @@ internal sealed class SwarmEndpoints(ApiContext context)
     {
         var request = await RequestBody.ReadAsync(http, WireJson.Default.SwarmInitDto);
         if (request.ForceNewCluster)
-            NodeRefusals.RequireManager(context.Node.Status);
+            NodeRoleErrors.RequireManager(context.Node.Status);
         else
-            NodeRefusals.RequireNotMember(context.Node.Status);
-        var command = SwarmRequests.Read(request);
+            NodeRoleErrors.RequireNotMember(context.Node.Status);
+        var command = SwarmRequests.FromDto(request);
         var id = await context.Node.InitAsync(command, http.RequestAborted);
         if (command is { ForceNewCluster: true, Spec.AutoLock: true })
         {
@@ -53,15 +53,15 @@ internal sealed class SwarmEndpoints(ApiContext context)
     {
         var request = await RequestBody.ReadAsync(http, WireJson.Default.SwarmJoinDto);
         if (context.Node.Status is not { Role: LocalNodeRole.Worker, IsDisconnected: true })
-            NodeRefusals.RequireNotMember(context.Node.Status);
-        await context.Node.JoinAsync(SwarmRequests.Read(request), http.RequestAborted);
+            NodeRoleErrors.RequireNotMember(context.Node.Status);
+        await context.Node.JoinAsync(SwarmRequests.FromDto(request), http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
 
     private async Task LeaveAsync(HttpContext http)
     {
         var force = http.Flag("force");
-        NodeRefusals.RequireCanLeave(context.Node.Status, context.Manager?.Group.Status, force);
+        NodeRoleErrors.RequireCanLeave(context.Node.Status, context.Manager?.Group.Status, force);
         await context.Node.LeaveAsync(force, http.RequestAborted);
         await Respond.EmptyAsync(http);
     }

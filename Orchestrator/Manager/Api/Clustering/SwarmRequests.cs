@@ -8,12 +8,12 @@ internal static class SwarmRequests
 {
     private static readonly ClusterSpec DefaultSpec = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };
 
-    public static InitCommand Read(SwarmInitDto dto)
+    public static InitCommand FromDto(SwarmInitDto dto)
     {
         if (CaWrites.IsSupplied(dto.Spec?.CaConfig))
             throw ApiException.NotImplemented("CAConfig: a new cluster creates its own CA. Replace it afterwards: "
                 + "swarmnet ca --rotate --ca-cert FILE --ca-key FILE");
-        var spec = ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), DefaultSpec);
+        var spec = ClusterMapper.FromDto(dto.Spec ?? new SwarmSpecDto(), DefaultSpec);
         return new InitCommand
         {
             ListenAddress = dto.ListenAddr ?? "",
@@ -21,11 +21,11 @@ internal static class SwarmRequests
             DataPathAddress = DataPathAddress(dto.DataPathAddr),
             ForceNewCluster = dto.ForceNewCluster,
             Availability = Availability(dto.Availability),
-            Spec = AddressSettings.Read(dto, spec with { AutoLock = spec.AutoLock || dto.AutoLockManagers }),
+            Spec = AddressSettings.FromDto(dto, spec with { AutoLock = spec.AutoLock || dto.AutoLockManagers }),
         };
     }
 
-    public static JoinCommand Read(SwarmJoinDto dto)
+    public static JoinCommand FromDto(SwarmJoinDto dto)
     {
         var remotes = Wire.Strings(dto.RemoteAddrs);
         if (remotes.IsEmpty || remotes.Any(string.IsNullOrWhiteSpace))

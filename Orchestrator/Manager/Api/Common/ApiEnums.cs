@@ -27,7 +27,7 @@ internal static class ApiEnums
 
     public static string Of(JobOutcome outcome) => outcome switch
     {
-        JobOutcome.Open => "open",
+        JobOutcome.Active => "open",
         JobOutcome.Complete => "complete",
         JobOutcome.Failed => "failed",
         JobOutcome.Stopped => "stopped",

@@ -25,10 +25,10 @@ internal static class Lookups
 
     public static Config Config(StateSnapshot state, string text) => Find(state, StoredKinds.Configs, text);
 
-    public static Hook Hook(StateSnapshot state, string text) => Find(state, StoredKinds.Hooks, text);
+    public static EventWebhook EventWebhook(StateSnapshot state, string text) => Find(state, StoredKinds.EventWebhooks, text);
 
-    public static ServiceHook ServiceHook(StateSnapshot state, string text) =>
-        Find(state, StoredKinds.ServiceHooks, text);
+    public static DeployWebhook DeployWebhook(StateSnapshot state, string text) =>
+        Find(state, StoredKinds.DeployWebhooks, text);
 
     public static Node Node(StateSnapshot state, string text)
     {

@@ -39,16 +39,16 @@ internal static class Proposals
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
         int attempts = DefaultAttempts)
     {
-        var reviews = new PluginReviews(manager, manager is { IsDryRun: true, IsSubmission: false });
+        var admission = new PluginAdmission(manager, manager is { IsDryRun: true, IsSubmission: false });
         IReadOnlyList<BrokenReference> brokenReferences = [];
         // Each round either commits, or returns the specs that admission plugins must review before the next round.
         for (var round = 0; round < DefaultAttempts; round++)
         {
-            var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, reviews, attempts, ct);
+            var pending = await RetryUnderLockAsync(manager, DecideAndCheckReferences, admission, attempts, ct);
             if (pending.IsEmpty)
-                return [.. reviews.Warnings, .. BrokenReferenceWarnings.Of(manager.Caller, brokenReferences)];
+                return [.. admission.Warnings, .. BrokenReferenceWarnings.Of(manager.Caller, brokenReferences)];
             // Outside the namespace's lock, so that a slow plugin delays no other write.
-            await reviews.RunAsync(pending, ct);
+            await admission.RunAsync(pending, ct);
         }
         throw ApiException.Unavailable("the service keeps being modified during its review: try again");
 
@@ -62,17 +62,17 @@ internal static class Proposals
 
     /// <summary>Serializes the writes under one namespace's quota, which would otherwise conflict.</summary>
     /// <inheritdoc cref="RetryAsync"/>
-    private static async Task<ImmutableArray<SpecReview>> RetryUnderLockAsync(
-        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+    private static async Task<ImmutableArray<AdmissionReview>> RetryUnderLockAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission, int attempts,
         CancellationToken ct)
     {
         if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
-            return await RetryAsync(manager, decide, reviews, attempts, ct);
+            return await RetryAsync(manager, decide, admission, attempts, ct);
         var quotaLock = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
         await quotaLock.WaitAsync(ct);
         try
         {
-            return await RetryAsync(manager, decide, reviews, Math.Max(attempts, ContendedAttempts), ct);
+            return await RetryAsync(manager, decide, admission, Math.Max(attempts, ContendedAttempts), ct);
         }
         finally
         {
@@ -81,8 +81,8 @@ internal static class Proposals
     }
 
     /// <returns>the specs that need a review before anything is proposed; empty when the write is done</returns>
-    private static async Task<ImmutableArray<SpecReview>> RetryAsync(
-        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
+    private static async Task<ImmutableArray<AdmissionReview>> RetryAsync(
+        ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginAdmission admission, int attempts,
         CancellationToken ct)
     {
         var subject = "";
@@ -93,12 +93,12 @@ internal static class Proposals
             if (changes.IsEmpty)
                 return [];
             changes = WriteAdmission.Admit(manager, state, changes);
-            if (reviews.Pending(state, changes) is { IsEmpty: false } pending)
+            if (admission.Pending(state, changes) is { IsEmpty: false } pending)
                 return pending;
             var applied = await manager.ProposeAsync(changes.AsSpan(), ct);
             if (applied.Accepted)
                 return [];
-            subject = applied.Refusal?.Subject ?? "";
+            subject = applied.Rejection?.Subject ?? "";
             // Services that gain host access, or share another's network or volumes, also write this contended object.
             if (changes.Any(change => change.Value is AccessSettings))
                 attempts = Math.Max(attempts, ContendedAttempts);
@@ -109,7 +109,7 @@ internal static class Proposals
     private static async Task<Applied> ProposeAsync(IProposer proposer, Transaction transaction, CancellationToken ct)
     {
         var applied = await proposer.ProposeAsync(transaction, ct);
-        return applied.Refusal is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }
+        return applied.Rejection is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }
             ? throw ApiException.Unavailable("the change was not applied because the leader changed. Try again")
             : applied;
     }

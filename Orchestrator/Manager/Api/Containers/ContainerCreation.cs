@@ -33,14 +33,14 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             await ReadBarrierMiddleware.RunBarrierAsync(cluster, http.RequestAborted);
         IReadOnlyList<string> warnings = [];
         // Admission plugins also review requests on the Docker socket that tasks mount, which shows only this host.
-        if (context.ManagerFor(http) is { } manager && PluginReviews.AreEnabled(manager.State))
-            (body, warnings) = await ContainerReviews.RunAsync(http, manager, http.Argument("name"), body);
+        if (context.ManagerFor(http) is { } manager && PluginAdmission.AreEnabled(manager.State))
+            (body, warnings) = await ContainerAdmission.RunAsync(http, manager, http.Argument("name"), body);
         var created = view.IsCluster
             ? await new ContainerCreation(http, context, view, new ContainerRequest(http.Argument("name"), body))
                 .RunAsync(http.RequestAborted)
             : await EngineContainers.CreateAsync(http, context, view.Local, body, http.RequestAborted);
         await JsonTree.RespondAsync(
-            http, ContainerReviews.WithWarnings(created, warnings), StatusCodes.Status201Created);
+            http, ContainerAdmission.WithWarnings(created, warnings), StatusCodes.Status201Created);
     }
 
     private async Task<JsonNode> RunAsync(CancellationToken ct)
@@ -49,26 +49,26 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         var before = _manager.Store.Current;
         ImagePolicy.Require(before, request.Image);
         // A survey lists one engine's containers, volumes and networks, and its copy of the image.
-        var surveys = await view.CallAllAsync(
-            engine => NodeSurvey.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
+        var inventories = await view.CallAllAsync(
+            engine => NodeInventory.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
         var now = _manager.Time.GetUtcNow();
         // Syncs the stored container records with the engines' listings before the placement.
-        var corrections = surveys.Found.SelectMany(survey => StandaloneRecords.Decide(
-            before, survey.Engine.Node!.Id, StandaloneListing.Read(survey.Value.Containers), now));
+        var corrections = inventories.Found.SelectMany(inventory => StandaloneRecords.Decide(
+            before, inventory.Engine.Node!.Id, StandaloneListing.Read(inventory.Value.Containers), now));
         await Task.WhenAll(corrections.Select(change => _manager.ProposeAsync([change], ct)));
-        var source = ImageCopies.Newest(surveys.Found.Select(survey => (survey.Engine, survey.Value.Image)))
-            ?? throw surveys.NotFound($"No such image: {request.Image}");
-        var target = view.Of(await ReserveAsync(surveys, ct))!;
-        return await CreateOnAsync(target, source, surveys, ct);
+        var source = ImageCopies.Newest(inventories.Found.Select(inventory => (inventory.Engine, inventory.Value.Image)))
+            ?? throw inventories.NotFound($"No such image: {request.Image}");
+        var target = view.Of(await ReserveAsync(inventories, ct))!;
+        return await CreateOnAsync(target, source, inventories, ct);
     }
 
     private async Task<JsonNode> CreateOnAsync(
-        NodeEngine engine, EngineImage source, EngineResults<NodeSurvey> surveys, CancellationToken ct)
+        NodeEngine engine, EngineImage source, EngineResults<NodeInventory> inventories, CancellationToken ct)
     {
         var mayExist = false;
         try
         {
-            var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
+            var present = inventories.Found.First(inventory => inventory.Engine == engine).Value.Image;
             var imageCopy = ImageCopies.EnsureImageAsync(request.Image, source, engine, present, ct);
             await RenewReservationAsync(imageCopy, ct);
             var body = request.ToEngine(_id, engine.Name);
@@ -90,11 +90,11 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         }
     }
 
-    private async Task<NodeId> ReserveAsync(EngineResults<NodeSurvey> surveys, CancellationToken ct)
+    private async Task<NodeId> ReserveAsync(EngineResults<NodeInventory> inventories, CancellationToken ct)
     {
         var planner = new ContainerPlanner(
-            request, surveys.Found.ToDictionary(survey => survey.Engine.Node!.Id, survey => survey.Value),
-            surveys.Unreachable.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
+            request, inventories.Found.ToDictionary(inventory => inventory.Engine.Node!.Id, inventory => inventory.Value),
+            inventories.Unreachable.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
             context.Node.Status.NodeId);
         var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
         NodeId node = default;

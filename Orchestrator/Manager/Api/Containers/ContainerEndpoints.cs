@@ -103,19 +103,19 @@ internal sealed class ContainerEndpoints(ApiContext context)
 
     private async Task UpdateAsync(HttpContext http, LocatedContainer container, string target)
     {
-        if (context.ManagerFor(http) is not { } manager || !PluginReviews.AreEnabled(manager.State))
+        if (context.ManagerFor(http) is not { } manager || !PluginAdmission.AreEnabled(manager.State))
         {
             await ForwardAsync(http, container, target);
             return;
         }
         var present = await FindInspectedAsync(http, container.Engine, container.Id)
             ?? throw ApiException.Missing($"No such container: {container.Id}");
-        var (body, warnings) = await ContainerReviews.RunAsync(
+        var (body, warnings) = await ContainerAdmission.RunAsync(
             http, manager, present.Text("Name"), await JsonTree.ReadAsync(http),
             new JsonObject { ["HostConfig"] = present.Field("HostConfig")?.DeepClone() });
         var updated = await container.Engine.CallAsync(
             HttpMethod.Post, target, body, http.RequestAborted, http.Version());
-        await JsonTree.RespondAsync(http, ContainerReviews.WithWarnings(updated ?? new JsonObject(), warnings));
+        await JsonTree.RespondAsync(http, ContainerAdmission.WithWarnings(updated ?? new JsonObject(), warnings));
     }
 
     private static Task RenameAsync(HttpContext http, LocatedContainer container, string target)

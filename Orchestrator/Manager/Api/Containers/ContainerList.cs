@@ -77,7 +77,7 @@ internal static class ContainerList
         JsonNode[] containers =
         [
             .. list.Items().Where(container => (http.Flag("all") || !IsNonMainContainer(container))
-                && LabelOf(container, LabelNames.Inert).Length == 0),
+                && LabelOf(container, LabelNames.Placeholder).Length == 0),
         ];
         (list as JsonArray)?.Clear(); // a JSON node can have only one parent
         foreach (var container in containers.Where(item => LabelOf(item, LabelNames.TaskId).Length == 0))
@@ -99,7 +99,7 @@ internal static class ContainerList
         if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
             return []; // only these filters can be evaluated without the engine
         var runsOlderVersion = state.Node(node) is { IsReady: true } ready
-            && !ready.Description.Abilities.HasFlag(AgentAbilities.TaskSockets);
+            && !ready.Description.Capabilities.HasFlag(AgentCapabilities.TaskSockets);
         var tasks = state.TasksOn(node).Values
             .Where(task => task.Status.Container is { ContainerId.Length: > 0 })
             .Select(task => OfTask(state, task));

@@ -12,11 +12,11 @@ namespace Orchestrator.Manager.Api.Containers;
 /// Chooses the node for <c>docker run</c>. The container's links, networks, image, volumes and bind mounts each limit
 /// the nodes (a requirement), and the scheduler chooses among those that meet all requirements. Pure.
 /// </summary>
-/// <param name="surveys">the containers, image, volumes and networks of each engine that responded</param>
+/// <param name="inventories">the containers, image, volumes and networks of each engine that responded</param>
 /// <param name="unreachable">the error of each engine that did not respond</param>
 /// <param name="self">the manager that received the request</param>
 internal sealed class ContainerPlanner(
-    ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
+    ContainerRequest request, IReadOnlyDictionary<NodeId, NodeInventory> inventories,
     IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
 {
     /// <summary>Labels that identify the container that is being replaced, the predecessor. Compose stops that
@@ -38,7 +38,7 @@ internal sealed class ContainerPlanner(
             predecessor is null ? state : StateStore.After(state, Transaction.Of(Change.Delete(predecessor)), out _)!;
         var placement = ContainerPlacement.Choose(
             withoutPredecessor, spec, node => RejectionOf(node, requirements), preferred, id, usage);
-        var chosen = placement.Node?.Id ?? throw NoNode(placement.Refusals);
+        var chosen = placement.Node?.Id ?? throw NoNode(placement.Rejections);
         return new StandaloneContainer
         {
             Id = id,
@@ -67,12 +67,12 @@ internal sealed class ContainerPlanner(
         .Select(name => NetworkIds.InCluster(state, name)).OfType<SwarmNetwork>().Distinct()
         .Select(network => new NetworkAttachment { Network = network.Key });
 
-    private static ApiException NoNode(ImmutableArray<string> refusals)
+    private static ApiException NoNode(ImmutableArray<string> rejections)
     {
         const int Shown = 10;
-        var more = refusals.Length > Shown ? $"; and {refusals.Length - Shown} more nodes" : "";
+        var more = rejections.Length > Shown ? $"; and {rejections.Length - Shown} more nodes" : "";
         return ApiException.Conflict(
-            $"no suitable node ({string.Join("; ", refusals.Take(Shown))}{more})", ErrorCodes.NoSuitableNode);
+            $"no suitable node ({string.Join("; ", rejections.Take(Shown))}{more})", ErrorCodes.NoSuitableNode);
     }
 
     private List<Requirement> RequirementsOf(StateSnapshot state, StandaloneContainer? predecessor)
@@ -88,7 +88,7 @@ internal sealed class ContainerPlanner(
         // Bind mounts come last, because this requirement is dropped if it conflicts with another. It keeps the
         // container on the node that has the host paths: any other node would create them as empty directories.
         if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } hostId
-            && state.Node(hostId) is { Description.RunsImages: true } host && IsEligible(host, requirements))
+            && state.Node(hostId) is { Description.RunsContainers: true } host && IsEligible(host, requirements))
             requirements.Add(new Requirement([hostId],
                 $"the bind mounts mean paths on {host.Description.Hostname}; a constraint selects another node"));
         return requirements;
@@ -96,9 +96,9 @@ internal sealed class ContainerPlanner(
 
     private string? RejectionOf(Node node, List<Requirement> requirements)
     {
-        if (!node.Description.RunsImages)
+        if (!node.Description.RunsContainers)
             return "the node runs tasks as plain processes";
-        if (!surveys.ContainsKey(node.Id))
+        if (!inventories.ContainsKey(node.Id))
             return unreachable.GetValueOrDefault(node.Id, "the node is not available");
         return requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.RejectionOfOtherNodes;
     }
@@ -108,7 +108,7 @@ internal sealed class ContainerPlanner(
         if (request.Name.Length == 0)
             return;
         var existingId = state.Named(StoredKinds.Standalones, request.Name)?.ContainerId
-            ?? surveys.Values.Select(survey => survey.Named(request.Name)?.Text("Id")).FirstOrDefault(id => id != null);
+            ?? inventories.Values.Select(inventory => inventory.Named(request.Name)?.Text("Id")).FirstOrDefault(id => id != null);
         if (existingId is not null)
             throw ContainerRequest.NameConflict(request.Name, existingId);
     }
@@ -128,9 +128,9 @@ internal sealed class ContainerPlanner(
     private Requirement SameNodeAsContainer(string text)
     {
         var name = text[(text.LastIndexOf('/') + 1)..];
-        var nodes = NodesWhere(survey => survey.Named(name) is not null);
+        var nodes = NodesWhere(inventory => inventory.Named(name) is not null);
         if (nodes.Count == 0)
-            nodes = NodesWhere(survey => name.Length > 0 && survey.HasIdPrefix(name));
+            nodes = NodesWhere(inventory => name.Length > 0 && inventory.HasIdPrefix(name));
         return nodes.Count > 0
             ? new Requirement(nodes, $"container {text} is on another node")
             : throw ApiException.Bad($"No such container: {text}{UnreachableNote}");
@@ -143,16 +143,16 @@ internal sealed class ContainerPlanner(
             NetworkIds.RequireAttachable(network);
             return [];
         }
-        return NodesWhere(survey => survey.Networks.Any(local => local.IsNamed(name))) is { Count: > 0 } nodes
+        return NodesWhere(inventory => inventory.Networks.Any(local => local.IsNamed(name))) is { Count: > 0 } nodes
             ? [new Requirement(nodes, $"network {name} is local to another node")]
             : throw ApiException.Bad($"network {name} not found{UnreachableNote}");
     }
 
     /// <summary>If the image is on no manager and in no registry, requires a worker that already has it.</summary>
     private Requirement? WithImage(StateSnapshot state) =>
-        NodesWhere(survey => survey.Image is not null) is { Count: > 0 } nodes
+        NodesWhere(inventory => inventory.Image is not null) is { Count: > 0 } nodes
         && nodes.All(node => state.Node(node)?.Spec.Role != NodeRole.Manager
-            && surveys[node].Image.Texts("RepoDigests").IsEmpty)
+            && inventories[node].Image.Texts("RepoDigests").IsEmpty)
             ? new Requirement(nodes, $"image {request.Image} is only on workers; build or load it on a manager")
             : null;
 
@@ -166,7 +166,7 @@ internal sealed class ContainerPlanner(
         var current = CurrentCopies.Of(state, name);
         if (current.Length > 0)
         {
-            nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Refusal.Length > 0);
+            nodes.RemoveWhere(node => CurrentCopies.On(state, node, name).Rejection.Length > 0);
             nodes.UnionWith(current.Select(copy => copy.NodeId));
         }
         // Prefer the data of the container being replaced.
@@ -210,10 +210,10 @@ internal sealed class ContainerPlanner(
     /// <summary>Combines the engines' responses, the stored containers, and the last reports of other nodes.</summary>
     private HashSet<NodeId> NodesWithVolume(StateSnapshot state, string name)
     {
-        var nodes = NodesWhere(survey => survey.Volumes.Contains(name));
+        var nodes = NodesWhere(inventory => inventory.Volumes.Contains(name));
         nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
         nodes.UnionWith(state.Nodes.Values
-            .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
+            .Where(node => !inventories.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
             .Select(node => node.Id));
         return nodes;
     }
@@ -221,9 +221,9 @@ internal sealed class ContainerPlanner(
     /// <summary>Throws if the volume may be on a node of version 0.2 or earlier, which reports no volumes.</summary>
     private void RequireVolumeReports(StateSnapshot state, string name, List<Requirement> others)
     {
-        var eligible = state.Nodes.Values.Where(node => node.Description.RunsImages && IsEligible(node, others));
+        var eligible = state.Nodes.Values.Where(node => node.Description.RunsContainers && IsEligible(node, others));
         var old = eligible.FirstOrDefault(
-            node => !surveys.ContainsKey(node.Id) && !node.Description.Abilities.HasFlag(AgentAbilities.Volumes));
+            node => !inventories.ContainsKey(node.Id) && !node.Description.Capabilities.HasFlag(AgentCapabilities.Volumes));
         if (old is not null)
             throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
                 + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}");
@@ -238,8 +238,8 @@ internal sealed class ContainerPlanner(
 
     private string UnreachableNote => unreachable.Count == 0 ? "" : $" ({string.Join("; ", unreachable.Values)})";
 
-    private HashSet<NodeId> NodesWhere(Func<NodeSurvey, bool> has) =>
-        [.. surveys.Where(survey => has(survey.Value)).Select(survey => survey.Key)];
+    private HashSet<NodeId> NodesWhere(Func<NodeInventory, bool> has) =>
+        [.. inventories.Where(inventory => has(inventory.Value)).Select(inventory => inventory.Key)];
 
     private sealed record Requirement(HashSet<NodeId> Nodes, string RejectionOfOtherNodes);
 }

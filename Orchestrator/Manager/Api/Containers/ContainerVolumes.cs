@@ -13,8 +13,8 @@ internal static class ContainerVolumes
     public static async Task MountCurrentAsync(EngineGuard guard, JsonObject body, CancellationToken ct)
     {
         var resolved = await guard.ResolveAsync(ContainerRequest.VolumesOf(body), ct);
-        if (resolved.FirstOrDefault(volume => volume.Refusal.Length > 0) is { } refused)
-            throw ApiException.Conflict(refused.Refusal);
+        if (resolved.FirstOrDefault(volume => volume.Rejection.Length > 0) is { } rejected)
+            throw ApiException.Conflict(rejected.Rejection);
         var engineNames = resolved.Where(volume => volume.EngineName != volume.Name)
             .ToDictionary(volume => volume.Name, volume => volume.EngineName);
         if (engineNames.Count == 0 || body.Field("HostConfig") is not JsonObject host)
@@ -39,8 +39,8 @@ internal static class ContainerVolumes
             .Where(name => mounted.Any(copy => copy.StartsWith($"{name}-", StringComparison.Ordinal)));
         foreach (var volume in await guard.ResolveAsync(mounted.Union(rewritten), ct))
         {
-            if (volume.Refusal.Length > 0)
-                throw ApiException.Conflict(volume.Refusal);
+            if (volume.Rejection.Length > 0)
+                throw ApiException.Conflict(volume.Rejection);
             if (!mounted.Contains(volume.EngineName))
                 throw ApiException.Conflict($"the container mounts a stale copy of volume {volume.Name}, which was "
                     + "restored, moved or reset: remove the container and create it again");

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>One attempt to store a stack's deployment or rollback. Its API writes first run on <see cref="Scratch"/>, a
+/// <summary>One attempt to store a stack's deployment or rollback. Its API writes first run on <see cref="DryRun"/>, a
 /// private copy of the state, with the caller's permissions. They are then committed as one Raft transaction, together
 /// with a stack revision (like a Helm release revision). Afterwards the leader performs the rollout, and prunes the
 /// objects that the stack no longer defines.</summary>
@@ -24,12 +24,12 @@ internal sealed class DeploymentCommit
     {
         ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
-        Scratch = new ScratchCluster(manager, isSubmission: true);
+        DryRun = new DryRunCluster(manager, isSubmission: true);
         foreach (var ns in _namespaces.Where(RecordsRevisionIn))
-            Scratch.Apply(DeploymentLifecycle.SyncHistory(Scratch.ContextIn(ns), stack));
+            DryRun.Apply(DeploymentLifecycle.SyncHistory(DryRun.ContextIn(ns), stack));
     }
 
-    public ScratchCluster Scratch { get; }
+    public DryRunCluster DryRun { get; }
 
     /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
     public HashSet<int> Deferred { get; } = [];
@@ -42,7 +42,7 @@ internal sealed class DeploymentCommit
     public static ApiException TooManyConflicts(string stack) =>
         ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
 
-    /// <param name="search">the search that has ordered the writes and applied them to <see cref="Scratch"/></param>
+    /// <param name="search">the search that has ordered the writes and applied them to <see cref="DryRun"/></param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
     /// <param name="revision">the fields that the new revisions of all namespaces share</param>
     /// <returns>false after a conflict with a concurrent change</returns>
@@ -53,17 +53,17 @@ internal sealed class DeploymentCommit
         var removals = await DeferRemovalsAsync(search, writes, services);
         foreach (var ns in _namespaces)
         {
-            var before = Scratch.Start.In(ns);
+            var before = DryRun.Start.In(ns);
             RequireNoOneShot(before);
             // A route moves to another service only once that service is ready. Updates wait for running jobs.
-            Scratch.Apply(RouteTakeovers.Begin(before, Scratch.State.In(ns), _stack, [.. services[ns]]));
-            Scratch.Apply(OneShots.WaitForRunning(before, Scratch.State.In(ns), _stack));
-            AddWarnings(before, Scratch.State.In(ns));
+            DryRun.Apply(RouteCutovers.Begin(before, DryRun.State.In(ns), _stack, [.. services[ns]]));
+            DryRun.Apply(OneShots.WaitForRunning(before, DryRun.State.In(ns), _stack));
+            AddWarnings(before, DryRun.State.In(ns));
             if (RecordsRevisionIn(ns))
                 Record(ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] });
         }
-        var transaction = Scratch.Writes;
-        return transaction.Changes.All(change => change.Kind == ChangeKind.Require)
+        var transaction = DryRun.Writes;
+        return transaction.Changes.All(change => change.Kind == ChangeKind.Precondition)
             || await _manager.TryProposeAsync(transaction, ct);
     }
 
@@ -81,21 +81,21 @@ internal sealed class DeploymentCommit
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
         var deferringNamespaces = _namespaces.Where(ns => RecordsRevisionIn(ns)
-            && Pruning.MustWaitFor(Scratch.Start.In(ns), Scratch.State.In(ns), _stack, services[ns])).ToList();
+            && Pruning.MustWaitFor(DryRun.Start.In(ns), DryRun.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
         foreach (var index in deferringNamespaces.Count == 0 ? [] : search.UndoPruning())
         {
             var write = writes[index];
-            var removed = deferringNamespaces.Contains(write.Namespace) ? write.RemovedFrom(Scratch.State) : null;
+            var removed = deferringNamespaces.Contains(write.Namespace) ? write.RemovedFrom(DryRun.State) : null;
             var mustRemoveAtOnce = removed is Service service && Pruning.MustRemoveAtOnce(
-                Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
+                DryRun.Start.In(write.Namespace), DryRun.State.In(write.Namespace), service);
             if (removed is not null && !mustRemoveAtOnce)
             {
                 Deferred.Add(index);
                 removals.Add((write.Namespace, new() { Table = Change.TableOf(removed), Key = removed.Key }));
             }
-            else if (!search.Refusals.ContainsKey(index))
-                await write.RunAsync(Scratch.Manager);
+            else if (!search.Rejections.ContainsKey(index))
+                await write.RunAsync(DryRun.Manager);
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }
@@ -104,7 +104,7 @@ internal sealed class DeploymentCommit
     private void RequireNoOneShot(StateSnapshot before)
     {
         if (_stack == StackLabels.Applied
-            || new StackObjects(before, _stack).Services.All(service => Scratch.State.Service(service.Id) is not null))
+            || new StackObjects(before, _stack).Services.All(service => DryRun.State.Service(service.Id) is not null))
             return;
         if (OneShots.RunningIn(before, _stack) is [var task, ..])
             throw ApiException.Conflict(
@@ -123,7 +123,7 @@ internal sealed class DeploymentCommit
 
     private void Record(string ns, StackRevision revision, Deployment deployment)
     {
-        var context = Scratch.ContextIn(ns);
+        var context = DryRun.ContextIn(ns);
         var (number, changes) = DeploymentLifecycle.Start(context, revision with
         {
             Namespace = ns,
@@ -134,7 +134,7 @@ internal sealed class DeploymentCommit
         });
         // The transaction fails if the namespace changes or is removed concurrently.
         var namespaceRow = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
-        Scratch.Apply(namespaceRow is null ? changes : changes.Add(Change.Require(namespaceRow)));
+        DryRun.Apply(namespaceRow is null ? changes : changes.Add(Change.Precondition(namespaceRow)));
         Revisions[ns] = number;
     }
 }

@@ -57,10 +57,10 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     private static async Task<DeploymentPlanDto> PlanAsync(
         ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> createCalls, CancellationToken ct)
     {
-        var (calls, scratch) = (createCalls(), new ScratchCluster(manager));
-        RequireUpToDate(deployment, calls, scratch);
-        var search = new WriteOrder(scratch, [.. calls.Select(call => call.ToWrite(ct))]);
-        return PlanOf(manager, calls, scratch, search, await search.FindAsync(ct));
+        var (calls, dryRun) = (createCalls(), new DryRunCluster(manager));
+        RequireUpToDate(deployment, calls, dryRun);
+        var search = new WriteOrder(dryRun, [.. calls.Select(call => call.ToWrite(ct))]);
+        return PlanOf(manager, calls, dryRun, search, await search.FindAsync(ct));
     }
 
     private static async Task<DeploymentPlanDto> SubmitAsync(
@@ -74,11 +74,11 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         {
             var calls = createCalls();
             var commit = new DeploymentCommit(manager, stack, NamespacesOf(calls));
-            RequireUpToDate(deployment, calls, commit.Scratch);
+            RequireUpToDate(deployment, calls, commit.DryRun);
             var writes = calls.ConvertAll(call => call.ToWrite(ct));
-            var search = new WriteOrder(commit.Scratch, writes) { MayTakeOverRoutes = true };
+            var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };
             var order = await search.FindAsync(ct);
-            var plan = PlanOf(manager, calls, commit.Scratch, search, order);
+            var plan = PlanOf(manager, calls, commit.DryRun, search, order);
             if (order is null)
             {
                 manager.Audit?.Fail();
@@ -103,17 +103,17 @@ internal sealed class DeploymentEndpoints(ApiContext context)
 
     /// <summary>Optimistic concurrency: Basis is the state index at which the client read the stack. Fails if the
     /// stack, or a service that the client omitted as unchanged, was written after that index.</summary>
-    private static void RequireUpToDate(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
+    private static void RequireUpToDate(DeploymentDto deployment, List<DryRunRequest> calls, DryRunCluster dryRun)
     {
-        if (deployment is { Stack: { } stack, Basis: { } basis } && NamespacesOf(calls)
-            .SelectMany(ns => new StackRevisions(scratch.Start.In(ns), stack).All)
-            .Any(revision => revision.Meta.Version > basis && !revision.IsExternal))
+        if (deployment is { Stack: { } stack, Basis: { } baseIndex } && NamespacesOf(calls)
+            .SelectMany(ns => new StackRevisions(dryRun.Start.In(ns), stack).All)
+            .Any(revision => revision.Meta.Version > baseIndex && !revision.IsExternal))
             throw ApiException.Conflict(
                 $"another deployment has changed stack {stack} meanwhile", ErrorCodes.DeploymentOutdated);
         foreach (var call in calls.Where(call => call.IsUnchanged))
         {
-            var state = scratch.Start.In(call.Namespace);
-            var service = scratch.Manager.Caller.Has(new(Verb.Plan, "service"), Namespaces.FromStored(call.Namespace))
+            var state = dryRun.Start.In(call.Namespace);
+            var service = dryRun.Manager.Caller.Has(new(Verb.Plan, "service"), Namespaces.FromStored(call.Namespace))
                 ? state.ServiceNamed(call.Name)
                 : null;
             // A missing Basis, or a service that the caller may not see, also counts as a change.
@@ -124,19 +124,19 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     }
 
     private static DeploymentPlanDto PlanOf(
-        ManagerContext manager, List<DryRunRequest> calls, ScratchCluster scratch, WriteOrder search,
+        ManagerContext manager, List<DryRunRequest> calls, DryRunCluster dryRun, WriteOrder search,
         IReadOnlyList<int>? order)
     {
-        var denied = search.Refusals.Where(pair => pair.Value.Status == StatusCodes.Status403Forbidden).ToList();
+        var denied = search.Rejections.Where(pair => pair.Value.Status == StatusCodes.Status403Forbidden).ToList();
         if (order is null && denied.Count > 0)
             manager.Audit?.Deny(string.Join(", ", denied.Select(pair => calls[pair.Key].Name)));
         return new DeploymentPlanDto { Order = order ?? [], Results = [.. calls.Select(ResultOf)] };
 
         DeploymentResultDto ResultOf(DryRunRequest call, int index)
         {
-            if (search.Refusals.TryGetValue(index, out var refusal))
-                return new() { Status = refusal.Status, Error = refusal.ToDto() };
-            return order is null ? new() : call.ResultBetween(scratch.Start, scratch.State);
+            if (search.Rejections.TryGetValue(index, out var rejection))
+                return new() { Status = rejection.Status, Error = rejection.ToDto() };
+            return order is null ? new() : call.ResultBetween(dryRun.Start, dryRun.State);
         }
     }
 

@@ -60,7 +60,7 @@ internal sealed class DeploymentRoutes : IEndpointRouteBuilder
         new NetworkEndpoints(context).Map(this);
         foreach (var kind in (FileKind[])[FileKind.Secret, FileKind.Config])
         {
-            new TaskFileEndpoints(context, kind).Map(this);
+            new SecretOrConfigEndpoints(context, kind).Map(this);
             new FileVersionEndpoints(context, kind).Map(this);
         }
         new ServiceNameEndpoints(context).Map(this);

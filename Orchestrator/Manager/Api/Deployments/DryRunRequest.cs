@@ -41,7 +41,7 @@ internal sealed class DryRunRequest(
 
     private Permission Permission => routes.Find(request.Action ?? "").Metadata.GetRequiredMetadata<Permission>();
 
-    public DeploymentWrite ToWrite(CancellationToken ct) => new(Name, scratch => RunAsync(scratch, ct))
+    public DeploymentWrite ToWrite(CancellationToken ct) => new(Name, dryRun => RunAsync(dryRun, ct))
     {
         Namespace = Namespace, Phase = request.Phase ?? DeploymentPhases.Change, After = request.After ?? [],
         IsOptional = request.Optional,
@@ -66,7 +66,7 @@ internal sealed class DryRunRequest(
             _result.Warnings = [.. await BackupDiagnosis.WarningsAsync(scoped, state, policy, ct)];
     }
 
-    private async Task RunAsync(ManagerContext scratch, CancellationToken ct)
+    private async Task RunAsync(ManagerContext dryRun, CancellationToken ct)
     {
         if (IsUnchanged)
         {
@@ -76,7 +76,7 @@ internal sealed class DryRunRequest(
         }
         if (request.Action == DeploymentRoutes.UpdateService)
         {
-            var comparison = await CallAsync(scratch, DeploymentRoutes.CompareService, ct);
+            var comparison = await CallAsync(dryRun, DeploymentRoutes.CompareService, ct);
             // A client would not send an unchanged service, so skip the update's authorization and admission checks.
             _result.Skipped = !request.Force
                 && JsonSerializer.Deserialize(comparison, WireJson.Default.ServiceChangeDto)!.Changes.Count == 0;
@@ -85,8 +85,8 @@ internal sealed class DryRunRequest(
         }
         if (request.Action == DeploymentRoutes.CreateService && withPlacement)
             _result.Placement = JsonSerializer.Deserialize(
-                await CallAsync(scratch, DeploymentRoutes.PlaceService, ct), WireJson.Default.PlacementPlanDto);
-        var response = await CallAsync(scratch, request.Action ?? "", ct);
+                await CallAsync(dryRun, DeploymentRoutes.PlaceService, ct), WireJson.Default.PlacementPlanDto);
+        var response = await CallAsync(dryRun, request.Action ?? "", ct);
         if (WritesService)
             _result.Warnings =
                 JsonSerializer.Deserialize(response, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
@@ -102,20 +102,20 @@ internal sealed class DryRunRequest(
     {
         if (request.Action == DeploymentRoutes.UpdateService && before.In(Namespace).ServiceNamed(Name) is { } old
             && after.Service(old.Id) is { } next)
-            _result.Change = RevisionMapper.Write(after, old, next, warnings: null);
+            _result.Change = RevisionMapper.ToDto(after, old, next, warnings: null);
         return _result;
     }
 
     /// <returns>the body of the response</returns>
-    private async Task<byte[]> CallAsync(ManagerContext scratch, string action, CancellationToken ct)
+    private async Task<byte[]> CallAsync(ManagerContext dryRun, string action, CancellationToken ct)
     {
         var endpoint = routes.Find(action);
         RequirePermission(endpoint);
         var http = new DefaultHttpContext { User = _caller, RequestAborted = ct };
         http.SetEndpoint(endpoint);
-        var state = scratch.For(http).State;
+        var state = dryRun.For(http).State;
         var body = BodyFor(state);
-        http.Features.Set(scratch);
+        http.Features.Set(dryRun);
         http.Features.Set(outer.Features.Get<RequestVersion>());
         http.Features.Set(outer.Features.Get<RequestBodyLimiter>());
         http.Features.Set<IRequestBodyPipeFeature>(new Body(PipeReader.Create(body)));

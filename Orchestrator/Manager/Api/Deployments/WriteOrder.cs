@@ -10,14 +10,14 @@ namespace Orchestrator.Manager.Api.Deployments;
 /// Creations and updates (the change phase) run before removals (the prune phase), unless one of them is rejected
 /// without a removal. Writes are identified by their index.
 /// </summary>
-internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<DeploymentWrite> writes)
+internal sealed class WriteOrder(DryRunCluster dryRun, IReadOnlyList<DeploymentWrite> writes)
 {
-    private readonly SortedDictionary<int, ApiException> _refusals = [];
+    private readonly SortedDictionary<int, ApiException> _rejections = [];
     private readonly List<int> _order = [];
     private Func<List<int>> _undoPruning = () => [];
 
     /// <summary>By write index, the error of each write whose last attempt was rejected.</summary>
-    public IReadOnlyDictionary<int, ApiException> Refusals => _refusals;
+    public IReadOnlyDictionary<int, ApiException> Rejections => _rejections;
 
     /// <summary>Lets a write take over a pruned service's HTTP routes without removing that service early.</summary>
     public bool MayTakeOverRoutes { get; init; }
@@ -34,7 +34,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
             blocked = await TryAllAsync(blocked, ct);
         if (blocked.Count > 0 && (removals.Count == 0 || !await TryWithEarlyRemovalsAsync(blocked, removals, ct)))
             return null;
-        var (undo, pruningStart) = (scratch.Checkpoint(), _order.Count);
+        var (undo, pruningStart) = (dryRun.Checkpoint(), _order.Count);
         var rejected = await TryAllAsync([.. removals, .. InPhase(DeploymentPhases.Finish)], ct);
         _undoPruning = () =>
         {
@@ -50,11 +50,11 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     /// <summary>Frees the routes of a pruned service that blocks a write. False if there is none.</summary>
     private bool ReleaseRoutes(List<int> blocked, List<int> removals)
     {
-        var blockers = blocked.SelectMany(index => _refusals.GetValueOrDefault(index)?.ConflictsWith ?? []).ToHashSet();
-        var owner = removals.Select(index => writes[index].RemovedFrom(scratch.State)).OfType<Service>()
+        var blockers = blocked.SelectMany(index => _rejections.GetValueOrDefault(index)?.ConflictsWith ?? []).ToHashSet();
+        var owner = removals.Select(index => writes[index].RemovedFrom(dryRun.State)).OfType<Service>()
             .FirstOrDefault(pruned => blockers.Contains(pruned.Spec.Name) && GatewayOptions.Domains.IsSet(pruned.Spec));
         if (owner is not null)
-            scratch.Apply(RouteTakeovers.Release(scratch.State, owner, scratch.Manager.Time.GetUtcNow()));
+            dryRun.Apply(RouteCutovers.Release(dryRun.State, owner, dryRun.Manager.Time.GetUtcNow()));
         return owner is not null;
     }
 
@@ -104,7 +104,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     private async Task<int?> FindRemovalAsync(int index, List<int> removals, CancellationToken ct)
     {
         var undo = Checkpoint();
-        var blockers = _refusals[index].ConflictsWith ?? [];
+        var blockers = _rejections[index].ConflictsWith ?? [];
         foreach (var removal in removals.OrderByDescending(candidate => blockers.Contains(writes[candidate].Name)))
             if (await TryAsync(removal, ct) && await TryAsync(index, ct))
             {
@@ -116,7 +116,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
 
     private Action Checkpoint()
     {
-        var (undo, count) = (scratch.Checkpoint(), _order.Count);
+        var (undo, count) = (dryRun.Checkpoint(), _order.Count);
         return () =>
         {
             undo();
@@ -128,19 +128,19 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
     {
         ct.ThrowIfCancellationRequested();
         // An admission plugin reviews only the spec, which no other write changes, so its rejection is final.
-        if (_refusals.GetValueOrDefault(index)?.Code == ErrorCodes.AdmissionRefused)
+        if (_rejections.GetValueOrDefault(index)?.Code == ErrorCodes.AdmissionRefused)
             return false;
         var undo = Checkpoint();
         try
         {
-            await writes[index].RunAsync(scratch.Manager);
-            _refusals.Remove(index);
+            await writes[index].RunAsync(dryRun.Manager);
+            _rejections.Remove(index);
         }
         catch (Exception e) when (e is not OperationCanceledException
-            && RequestMiddleware.ToApiError(e) is { Code: not ErrorCodes.AdmissionUnavailable } refusal)
+            && RequestMiddleware.ToApiError(e) is { Code: not ErrorCodes.AdmissionUnavailable } rejection)
         {
             undo(); // a write may consist of several transactions
-            _refusals[index] = refusal;
+            _rejections[index] = rejection;
             if (!writes[index].IsOptional)
                 return false;
         }

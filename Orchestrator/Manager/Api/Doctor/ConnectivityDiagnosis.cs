@@ -11,30 +11,30 @@ internal static class ConnectivityDiagnosis
     /// <summary>The limit per kind of finding. Further nodes would only repeat the message.</summary>
     private const int MaxListed = 10;
 
-    public static IEnumerable<Finding> Of(NetworkFacts facts)
+    public static IEnumerable<Finding> Of(NetworkDiagnostics diagnostics)
     {
-        if (facts.Error.Length > 0)
+        if (diagnostics.Error.Length > 0)
             return
             [
-                new Finding(Severity.Error, Check, $"networking is unavailable on this host: {facts.Error}",
+                new Finding(Severity.Error, Check, $"networking is unavailable on this host: {diagnostics.Error}",
                     "this host gets no tasks that use a network, and its published ports reach no tasks",
                     "fix the reported problem on this host"),
             ];
         List<Finding> found = [];
-        if (facts.LacksRules)
+        if (diagnostics.LacksRules)
             found.Add(new(Severity.Warn, Check, "rules for published ports were just removed from this host's firewall",
                 "published ports are unreachable on this host until the rules are restored, within 30 seconds",
                 "do not flush other programs' rules: reload only your firewall's rules instead of "
                 + "'nft flush ruleset'"));
-        if (facts.BandwidthError.Length > 0)
-            found.Add(new(Severity.Error, Check, $"bandwidth limits cannot be applied: {facts.BandwidthError}",
+        if (diagnostics.BandwidthError.Length > 0)
+            found.Add(new(Severity.Error, Check, $"bandwidth limits cannot be applied: {diagnostics.BandwidthError}",
                 "running tasks on this host may exceed their limits, and new tasks with a limit do not start here",
                 "fix the reported problem on this host, or remove the limits"));
-        found.AddRange(facts.PeerPaths.Where(path => path.MaxPacketSize == 0)
-            .Take(MaxListed).Select(path => OfUnreachable(path, facts.DataPort)));
-        found.AddRange(facts.PeerPaths.Where(path => path.MaxPacketSize > 0 && path.MaxPacketSize < facts.TaskMtu)
-            .Take(MaxListed).Select(path => OfMtu(path, facts)));
-        return found.Count > 0 ? found : [new Finding(Severity.Ok, Check, facts.PeerPaths.Length switch
+        found.AddRange(diagnostics.PeerPaths.Where(path => path.MaxPacketSize == 0)
+            .Take(MaxListed).Select(path => OfUnreachable(path, diagnostics.DataPort)));
+        found.AddRange(diagnostics.PeerPaths.Where(path => path.MaxPacketSize > 0 && path.MaxPacketSize < diagnostics.TaskMtu)
+            .Take(MaxListed).Select(path => OfMtu(path, diagnostics)));
+        return found.Count > 0 ? found : [new Finding(Severity.Ok, Check, diagnostics.PeerPaths.Length switch
         {
             0 => "published ports are forwarded to tasks",
             1 => "the tasks of 1 other node are reachable",
@@ -55,13 +55,13 @@ internal static class ConnectivityDiagnosis
             $"allow UDP {port} from this host on that node, and in firewalls and cloud rules between the two; swarmnet "
             + "doctor on that node shows whether its own firewall drops the traffic");
 
-    private static Finding OfMtu(PeerPath path, NetworkFacts facts) => new(Severity.Error, Check,
+    private static Finding OfMtu(PeerPath path, NetworkDiagnostics diagnostics) => new(Severity.Error, Check,
         string.Create(CultureInfo.InvariantCulture,
             $"the path to the node at {path.Address} carries task packets of up to {path.MaxPacketSize} bytes, "
-                + $"but the task MTU is {facts.TaskMtu}"),
+                + $"but the task MTU is {diagnostics.TaskMtu}"),
         "small responses arrive, but large ones hang",
         "set the network interface of both hosts to the path MTU: ip link set dev eth0 mtu "
-        + SafeMtu(facts.DeviceMtu - facts.TaskMtu + path.MaxPacketSize).ToString(CultureInfo.InvariantCulture));
+        + SafeMtu(diagnostics.DeviceMtu - diagnostics.TaskMtu + path.MaxPacketSize).ToString(CultureInfo.InvariantCulture));
 
     /// <summary>Rounds down: a bridge passes 4 bytes more than its MTU, to allow for a VLAN tag.</summary>
     private static int SafeMtu(int maxPacket) => maxPacket / 10 * 10;

@@ -8,18 +8,18 @@ internal static class ContactDiagnosis
     public const string Rejoin = "run the command that swarmnet join-token worker prints on a manager; the worker "
         + "keeps its labels and volumes";
 
-    public static IEnumerable<Finding> Of(HostFacts facts)
+    public static IEnumerable<Finding> Of(HostDiagnostics diagnostics)
     {
-        if (facts.StaleAddress.Length > 0)
+        if (diagnostics.StaleAddress.Length > 0)
             yield return new(Severity.Warn, "address",
-                $"this manager advertises {facts.StaleAddress}, which is not an address of this host",
+                $"this manager advertises {diagnostics.StaleAddress}, which is not an address of this host",
                 "other nodes cannot reach this manager, unless NAT forwards that address",
                 "set \"advertise-addr\" in /etc/swarmnet/swarmnet.json, and run systemctl restart swarmnet\n"
                 + $"on each worker that stays down, {Rejoin}");
-        if (facts.Disconnection is { IsClone: true } refusal)
-            yield return new(Severity.Error, "session", refusal.Error, "this host starts no tasks",
+        if (diagnostics.Disconnection is { IsClone: true } rejection)
+            yield return new(Severity.Error, "session", rejection.Error, "this host starts no tasks",
                 "to use it for something else, run swarmnet leave --force on it, which does not affect the original");
-        else if (facts is { Disconnection: { } failure, Node.Role: LocalNodeRole.Worker })
+        else if (diagnostics is { Disconnection: { } failure, Node.Role: LocalNodeRole.Worker })
             yield return new(Severity.Warn, "session",
                 $"this worker has no session with the manager at {failure.Manager}: {failure.Error}",
                 "its tasks keep running, but it learns of no changes, and the managers count it as down",

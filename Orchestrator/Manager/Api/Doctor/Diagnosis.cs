@@ -21,26 +21,26 @@ public static class Diagnosis
     private static readonly TimeSpan CriticalFlush = TimeSpan.FromMilliseconds(500);
 
     /// <summary>In display order: checks that can stop the cluster come first.</summary>
-    public static ImmutableArray<Finding> Of(HostFacts facts) =>
+    public static ImmutableArray<Finding> Of(HostDiagnostics diagnostics) =>
     [
-        OfNode(facts),
-        .. ContactDiagnosis.Of(facts),
-        .. facts.Discovery is { } discovery ? DiscoveryDiagnosis.Of(discovery) : [],
-        .. facts.Group is { } group ? GroupDiagnosis.Of(group) : [],
-        .. Of(facts.Disk),
-        .. facts.Certificate is { } certificate ? [OfCertificate(certificate, facts.Now)] : (Finding[])[],
-        OfEngine(facts.Engine),
-        .. DiskDiagnosis.Full("this node", facts.Engine.DiskFull) is { } full ? [full] : (Finding[])[],
-        .. MemoryDiagnosis.Of("this node", facts.Engine.MemoryPressure) is { } pressure ? [pressure] : (Finding[])[],
-        .. OfKernel(facts),
-        .. facts.Firewalls.Select(OfFirewall),
-        .. facts.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
+        OfNode(diagnostics),
+        .. ContactDiagnosis.Of(diagnostics),
+        .. diagnostics.Discovery is { } discovery ? DiscoveryDiagnosis.Of(discovery) : [],
+        .. diagnostics.Group is { } group ? GroupDiagnosis.Of(group) : [],
+        .. Of(diagnostics.Disk),
+        .. diagnostics.Certificate is { } certificate ? [OfCertificate(certificate, diagnostics.Now)] : (Finding[])[],
+        OfEngine(diagnostics.Engine),
+        .. DiskDiagnosis.Full("this node", diagnostics.Engine.DiskFull) is { } full ? [full] : (Finding[])[],
+        .. MemoryDiagnosis.Of("this node", diagnostics.Engine.MemoryPressure) is { } pressure ? [pressure] : (Finding[])[],
+        .. OfKernel(diagnostics),
+        .. diagnostics.Firewalls.Select(OfFirewall),
+        .. diagnostics.Networks is { } networks ? ConnectivityDiagnosis.Of(networks) : [],
     ];
 
-    public static ImmutableArray<Finding> Of(DiskFacts disk) =>
+    public static ImmutableArray<Finding> Of(DiskDiagnostics disk) =>
         disk.TotalBytes > 0 ? [OfFlush(disk), OfSpace(disk)] : [OfFlush(disk)];
 
-    private static Finding OfNode(HostFacts facts) => facts.Node switch
+    private static Finding OfNode(HostDiagnostics diagnostics) => diagnostics.Node switch
     {
         { IsLocked: true } => new Finding(
             Severity.Error, "node", "this manager is locked, because autolock is on and its daemon has restarted",
@@ -54,7 +54,7 @@ public static class Diagnosis
         var node => new Finding(Severity.Ok, "node", $"this host is a {Noun(node.Role)}, node {node.NodeId?.Value}"),
     };
 
-    private static Finding OfFlush(DiskFacts disk)
+    private static Finding OfFlush(DiskDiagnostics disk)
     {
         if (disk.Flush is not { } flush)
             return new Finding(Severity.Error, "flush", $"cannot write durably to {disk.Directory}: {disk.Error}",
@@ -69,7 +69,7 @@ public static class Diagnosis
             $"put {disk.Directory} on a local SSD that nothing else writes to");
     }
 
-    private static Finding OfSpace(DiskFacts disk)
+    private static Finding OfSpace(DiskDiagnostics disk)
     {
         var percent = 100.0 * disk.FreeBytes / disk.TotalBytes;
         var summary = string.Create(
@@ -84,7 +84,7 @@ public static class Diagnosis
                 "remove old images (docker image prune) or task logs, or use a larger disk");
     }
 
-    private static Finding OfCertificate(CertificateFacts certificate, DateTimeOffset now)
+    private static Finding OfCertificate(CertificateDiagnostics certificate, DateTimeOffset now)
     {
         var remaining = certificate.NotAfter - now;
         var until = certificate.NotAfter.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
@@ -104,26 +104,26 @@ public static class Diagnosis
             : new Finding(Severity.Ok, "certificate", $"this node's certificate is valid until {until} UTC");
     }
 
-    private static Finding OfEngine(EngineFacts engine) => engine.Error.Length > 0
+    private static Finding OfEngine(EngineDiagnostics engine) => engine.Error.Length > 0
         ? new Finding(Severity.Error, "engine", engine.Error, "this node gets no new tasks",
             "start the engine (systemctl start docker), or check the daemon's --docker-host and --runtime")
         : new Finding(Severity.Ok, "engine", engine.Runtime == "docker"
             ? "the engine is responding"
             : "tasks run as plain processes, without an engine");
 
-    private static IEnumerable<Finding> OfKernel(HostFacts facts)
+    private static IEnumerable<Finding> OfKernel(HostDiagnostics diagnostics)
     {
-        if (facts.Engine is { Runtime: "docker", CgroupVersion: 1 })
+        if (diagnostics.Engine is { Runtime: "docker", CgroupVersion: 1 })
             yield return new Finding(Severity.Warn, "cgroups", "this host uses cgroup v1",
                 "container engines and systemd are dropping cgroup v1, and its memory limits are less accurate",
                 "boot with systemd.unified_cgroup_hierarchy=1");
-        if (facts.Engine.OpenFiles is { } files && files < MinOpenFiles)
+        if (diagnostics.Engine.OpenFiles is { } files && files < MinOpenFiles)
             yield return new Finding(Severity.Warn, "files", $"the daemon is limited to {files} open files",
                 "each cluster node and each log reader needs a file descriptor",
                 "set LimitNOFILE=65536 in the daemon's systemd unit, or run ulimit -n 65536 before starting it");
     }
 
-    private static Finding OfFirewall(FirewallFacts firewall) => firewall.Commands.Count == 0
+    private static Finding OfFirewall(FirewallDiagnostics firewall) => firewall.Commands.Count == 0
         ? new Finding(Severity.Ok, "firewall", $"{firewall.Name} allows the cluster's inbound traffic")
         : new Finding(Severity.Warn, "firewall", $"{firewall.Name} is active and lacks rules for the cluster",
             "other nodes may not reach this node or its tasks",

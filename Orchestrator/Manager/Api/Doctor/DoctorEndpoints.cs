@@ -28,43 +28,43 @@ internal sealed class DoctorEndpoints(ApiContext context)
 
     private async Task DiagnoseAsync(HttpContext http)
     {
-        var facts = await context.Node.CollectFactsAsync(http.RequestAborted);
-        var findings = Diagnosis.Of(facts).Select(FindingMapper.Write).ToList();
+        var diagnostics = await context.Node.CollectDiagnosticsAsync(http.RequestAborted);
+        var findings = Diagnosis.Of(diagnostics).Select(FindingMapper.ToDto).ToList();
         if (context.Manager is { } manager)
         {
-            findings.AddRange(ProblemsOf(manager, facts));
+            findings.AddRange(ProblemsOf(manager, diagnostics));
             // The checks of domains repeat the problems of routes and certificates.
             var known = findings.Select(finding => finding.What).ToHashSet(StringComparer.Ordinal);
             var advice = await AdviceAsync(manager, http.RequestAborted);
-            findings.AddRange(advice.Where(finding => !known.Contains(finding.Summary)).Select(FindingMapper.Write));
+            findings.AddRange(advice.Where(finding => !known.Contains(finding.Summary)).Select(FindingMapper.ToDto));
         }
         var pluginFindings = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
-        findings.AddRange(pluginFindings.Select(FindingMapper.Write));
+        findings.AddRange(pluginFindings.Select(FindingMapper.ToDto));
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
     }
 
-    private static IEnumerable<FindingDto> ProblemsOf(ManagerContext manager, HostFacts facts)
+    private static IEnumerable<FindingDto> ProblemsOf(ManagerContext manager, HostDiagnostics diagnostics)
     {
         var problems = ClusterProblems.Of(manager.Store.Current, manager.Group.Status, manager.Time.GetUtcNow());
-        foreach (var kind in problems.Where(problem => !IsCheckedLocally(problem, facts)).GroupBy(one => one.KindName))
+        foreach (var kind in problems.Where(problem => !IsCheckedLocally(problem, diagnostics)).GroupBy(one => one.KindName))
         {
             foreach (var problem in kind.Take(MaxPerKind))
-                yield return FindingMapper.Write(problem.Finding) with { Problem = problem.Id };
+                yield return FindingMapper.ToDto(problem.Finding) with { Problem = problem.Id };
             if (kind.Skip(MaxPerKind).FirstOrDefault() is { Finding: var omitted })
-                yield return FindingMapper.Write(new Finding(omitted.Severity, omitted.Check,
+                yield return FindingMapper.ToDto(new Finding(omitted.Severity, omitted.Check,
                     $"there are {kind.Count()} problems of the kind {kind.Key}",
                     $"only the first {MaxPerKind} are listed", "solve these first, or see the web UI"));
         }
     }
 
     /// <summary>The host's own finding is newer than its report to the leader.</summary>
-    private static bool IsCheckedLocally(Problem problem, HostFacts facts) => problem.Kind switch
+    private static bool IsCheckedLocally(Problem problem, HostDiagnostics diagnostics) => problem.Kind switch
     {
-        ProblemKind.Quorum => facts.Group is not null,
-        _ when problem.Node?.Id != facts.Node.NodeId => false,
+        ProblemKind.Quorum => diagnostics.Group is not null,
+        _ when problem.Node?.Id != diagnostics.Node.NodeId => false,
         ProblemKind.Engine or ProblemKind.Memory => true,
         ProblemKind.Disk => problem.IsCritical,
-        ProblemKind.Network => facts.Networks is not null,
+        ProblemKind.Network => diagnostics.Networks is not null,
         _ => false,
     };
 

@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Api.Doctor;
 
 internal static class FindingMapper
 {
-    public static FindingDto Write(Finding finding) => new()
+    public static FindingDto ToDto(Finding finding) => new()
     {
         Severity = finding.Severity switch
         {

@@ -11,7 +11,7 @@ internal static class GroupDiagnosis
 
     private static readonly TimeSpan LargeSkew = TimeSpan.FromMinutes(5);
 
-    public static IEnumerable<Finding> Of(GroupFacts group) =>
+    public static IEnumerable<Finding> Of(GroupDiagnostics group) =>
     [
         OfQuorum(group),
         .. group.LostData.Length > 0 ? [OfLoss(group.LostData)] : (Finding[])[],
@@ -19,12 +19,12 @@ internal static class GroupDiagnosis
         .. group.Peers.Where(peer => peer.Probe is not null).Select(peer => OfClock(peer.Address, peer.Probe!)),
     ];
 
-    private static Finding OfQuorum(GroupFacts group)
+    private static Finding OfQuorum(GroupDiagnostics group)
     {
         var quorum = (group.Voters / 2) + 1;
-        var margin = group.Reachable - quorum;
+        var tolerance = group.Reachable - quorum;
         var summary = $"{Managers(group.Voters)}, {group.Reachable} reachable: ";
-        if (margin < 0)
+        if (tolerance < 0)
             return new Finding(Severity.Error, "quorum", $"{summary}{quorum} are needed for a quorum",
                 "nothing can be changed, and lost tasks are not replaced; running tasks keep running",
                 "restore the other managers; if they are permanently lost: swarmnet init --force-new-cluster on "
@@ -34,11 +34,11 @@ internal static class GroupDiagnosis
                 "nothing can be changed until a leader is elected",
                 "wait a few seconds; if this persists, check that all managers can reach each other in both "
                 + "directions");
-        summary += margin == 0 ? "none may fail" : $"{margin} may fail";
-        if (margin > 0 && group.Reachable == group.Voters)
+        summary += tolerance == 0 ? "none may fail" : $"{tolerance} may fail";
+        if (tolerance > 0 && group.Reachable == group.Voters)
             return new Finding(Severity.Ok, "quorum", summary);
         return new Finding(Severity.Warn, "quorum", summary,
-            margin > 0 ? "fault tolerance is reduced" : "the next failure blocks all cluster changes",
+            tolerance > 0 ? "fault tolerance is reduced" : "the next failure blocks all cluster changes",
             group.Voters < 3 ? "run three or five managers: swarmnet join-token manager"
             : "bring the missing managers back, or remove them and add new ones: swarmnet node replace NODE");
     }
@@ -48,7 +48,7 @@ internal static class GroupDiagnosis
         "it rejoins by itself while the other managers have a quorum; without one, run swarmnet init "
         + "--force-new-cluster on the manager with the newest data");
 
-    private static Finding OfPeer(PeerFacts peer)
+    private static Finding OfPeer(PeerDiagnostics peer)
     {
         if (!peer.IsReachable)
             return new Finding(Severity.Error, "link", $"the manager at {peer.Address} is unreachable from this host"
@@ -65,7 +65,7 @@ internal static class GroupDiagnosis
                 : $"the manager at {peer.Address} is reachable, and can reach this manager");
     }
 
-    private static Finding OfClock(string address, PeerAnswer probe)
+    private static Finding OfClock(string address, PeerProbeResult probe)
     {
         var minSkew = probe.ClockOffset.Duration() - (probe.RoundTrip / 2);
         var direction = probe.ClockOffset > TimeSpan.Zero ? "ahead of" : "behind";

@@ -17,7 +17,7 @@ internal static class ProblemView
         [
             .. ClusterProblems.Of(state, manager.Group.Status, manager.Time.GetUtcNow())
                 .Where(problem => IsVisible(problem, manager.Caller, scope) && filter(problem)).Take(MaxListed)
-                .Select(problem => Write(problem, state)),
+                .Select(problem => ToDto(problem, state)),
         ];
     }
 
@@ -29,7 +29,7 @@ internal static class ProblemView
         return caller.Has(new(Verb.Read, isNodeProblem && problem.Kind != ProblemKind.Proxy ? "node" : "diagnosis"));
     }
 
-    private static ProblemDto Write(Problem problem, StateSnapshot state) => new()
+    private static ProblemDto ToDto(Problem problem, StateSnapshot state) => new()
     {
         Id = problem.Id,
         Kind = problem.KindName,

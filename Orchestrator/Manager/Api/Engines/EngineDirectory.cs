@@ -34,7 +34,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
         if (http.Request.Headers.Via.Contains(NodeEngine.Via))
             throw new ApiException(StatusCodes.Status508LoopDetected,
                 "the socket that --docker-host names is served by swarmnet: name the Docker engine's own socket");
-        return RawConnection.KindOf(http) == ApiSocketKind.Own && context.Manager is { } manager
+        return RawConnection.KindOf(http) == ApiSocketKind.Daemon && context.Manager is { } manager
             ? OfCluster(manager) with { IsWrite = http.Request.Method is not ("GET" or "HEAD") }
             : new EngineView(this, null, Local is { } local ? [local] : []);
     }
@@ -48,7 +48,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
             foreach (var (id, engine) in _remote)
                 if (state.Node(id) is null && _remote.Remove(id))
                     engine.Dispose();
-            foreach (var node in state.Nodes.Values.Where(node => node.Description.RunsImages && !node.Status.HasLeft))
+            foreach (var node in state.Nodes.Values.Where(node => node.Description.RunsContainers && !node.Status.HasLeft))
             {
                 var engine = node.Id == self && local is not null ? local : Remote(node.Id);
                 engine.Node = node;
@@ -81,7 +81,7 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
     }
 
     private NodeEngine Remote(NodeId node) => _remote.GetValueOrDefault(node) ?? (_remote[node] = new NodeEngine(
-        async ct => await (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status))
+        async ct => await (context.Manager ?? throw NodeRoleErrors.NotManager(context.Node.Status))
             .Streams.OpenAsync(node, new EngineStreamRequest(), ct),
         context.Time));
 

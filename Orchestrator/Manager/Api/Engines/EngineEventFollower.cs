@@ -19,7 +19,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     /// own socket does so only on request, because released clients expect only cluster events there.</summary>
     public static bool IsRequested(HttpContext http, EngineView view, ListFilters filters) =>
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
-        && (RawConnection.KindOf(http) != ApiSocketKind.Own || SelectsEngineEvents(http, filters));
+        && (RawConnection.KindOf(http) != ApiSocketKind.Daemon || SelectsEngineEvents(http, filters));
 
     /// <summary>Returns once the engines have responded, so the client misses no event of its next request.</summary>
     public async Task StartAsync(CancellationToken ct)

@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Api.Engines;
 internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 {
     private static readonly string ListPinsPath = "/containers/json?all=1&filters="
-        + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.Inert}={InertPurposes.ImagePin}\"]}}");
+        + Uri.EscapeDataString($"{{\"label\":[\"{LabelNames.Placeholder}={PlaceholderPurposes.ImagePin}\"]}}");
 
     public bool IsInCluster => context.Node.Status is { Role: not LocalNodeRole.Inactive } or { IsLocked: true };
 
@@ -31,8 +31,8 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
     public async Task RequireUnusedVolumeAsync(string name, bool force, CancellationToken ct)
     {
         var use = await QueryUseAsync(RemovalOf([name]) with { IsForced = force }, ct);
-        if (use.KeptVolumes.TryGetValue(name, out var refusal))
-            throw ApiException.Conflict(refusal, ErrorCodes.InUse);
+        if (use.KeptVolumes.TryGetValue(name, out var rejection))
+            throw ApiException.Conflict(rejection, ErrorCodes.InUse);
     }
 
     /// <param name="image">the engine's inspect response</param>

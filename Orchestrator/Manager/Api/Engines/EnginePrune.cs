@@ -139,7 +139,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
 
     /// <summary>Includes the containers of Swarm mode tasks, which still hold data after an import.</summary>
     private static bool IsManaged(ImmutableSortedDictionary<string, string> labels) =>
-        labels.ContainsKey(LabelNames.TaskId) || labels.ContainsKey(LabelNames.Inert)
+        labels.ContainsKey(LabelNames.TaskId) || labels.ContainsKey(LabelNames.Placeholder)
         || labels.ContainsKey("com.docker.swarm.task.id");
 
     /// <summary>Without force, an image with several tags or digests must be deleted one name at a time.</summary>

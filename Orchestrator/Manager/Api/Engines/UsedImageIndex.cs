@@ -12,7 +12,7 @@ internal sealed class UsedImageIndex(ImmutableArray<UsedImage> used)
     /// registry has it.</summary>
     private readonly ILookup<string, UsedImage> _byName = used
         .Where(use => !use.IsForRollback || PushedReference.IsPushed(use.Image))
-        .ToLookup(use => PushedReference.InEngine(use.Image));
+        .ToLookup(use => PushedReference.EngineNameOf(use.Image));
 
     private readonly UsedImage[] _byId = [.. used.Where(use => !use.IsForRollback && IsImageId(use.Image))];
 

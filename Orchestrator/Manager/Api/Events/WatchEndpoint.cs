@@ -50,7 +50,7 @@ internal sealed class WatchEndpoint(ApiContext context)
             var latest = change?.Snapshot.In(manager.Namespace) ?? state;
             IReadOnlyCollection<ChangedKey> keys = change is null ? [] :
             [
-                .. (change.Keys ?? StateDifference.Between(state.Unscoped, latest.Unscoped))
+                .. (change.Keys ?? StateDifference.Between(state.AllNamespaces, latest.AllNamespaces))
                     .Where(key => IsVisibleIn(state, key) || IsVisibleIn(latest, key)),
             ];
             await SendAsync(http, WatchMapper.Between(

@@ -15,7 +15,7 @@ internal static class WatchMapper
     {
         Index = state.Index,
         Whole = true,
-        Nodes = [.. state.Nodes.Values.Select(nodes.Write)],
+        Nodes = [.. state.Nodes.Values.Select(nodes.ToDto)],
         Services = [.. state.Services.Values.Select(service => Service(state, service, now))],
         Tasks = [.. Rows(state, state.Tasks.Values)],
         Reserved = [.. state.Nodes.Values.Select(node => Reserved(state, node.Id))],
@@ -42,11 +42,11 @@ internal static class WatchMapper
         return new WatchDto
         {
             Index = state.Index,
-            Nodes = Wire.ListOrNull([.. allNodes ? state.Nodes.Values : changed], nodes.Write),
+            Nodes = Wire.ListOrNull([.. allNodes ? state.Nodes.Values : changed], nodes.ToDto),
             Services = Wire.ListOrNull([.. services], service => Service(state, service, now)),
             Tasks = Wire.ListOrNull([.. Rows(state, tasks.UnionBy(primaries, task => task.Id))], row => row),
             Reserved = Wire.ListOrNull(
-                [.. state.Nodes.Values.Where(node => state.UsageOf(node.Id) != before.UsageOf(node.Id))],
+                [.. state.Nodes.Values.Where(node => state.AllocatedOn(node.Id) != before.AllocatedOn(node.Id))],
                 node => Reserved(state, node.Id)),
             Gone = Wire.ListOrNull([.. keys.Select(key => Removed(state, key)).OfType<string>()], key => key),
             Lists = Wire.ListOrNull(
@@ -77,7 +77,7 @@ internal static class WatchMapper
 
     private static ServiceDto Service(StateSnapshot state, Service service, DateTimeOffset now)
     {
-        var dto = ServiceMapper.Write(state, service, insertDefaults: false, now);
+        var dto = ServiceMapper.ToDto(state, service, insertDefaults: false, now);
         dto.ServiceStatus = ServiceMapper.Status(state, service);
         dto.TemplateRevision = service.TemplateRevision;
         return dto;
@@ -106,7 +106,7 @@ internal static class WatchMapper
 
     private static ReservedDto Reserved(StateSnapshot state, NodeId node)
     {
-        var usage = state.UsageOf(node);
+        var usage = state.AllocatedOn(node);
         return new ReservedDto
         {
             NodeId = node.Value, NanoCpus = usage.NanoCpus, MemoryBytes = usage.MemoryBytes, Tasks = usage.Tasks,

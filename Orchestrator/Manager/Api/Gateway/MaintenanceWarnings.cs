@@ -17,7 +17,7 @@ internal static class MaintenanceWarnings
         {
             var flag = scope.Length == 0
                 ? $"{RouteOptions.MaintenancePage.Flag} ''"
-                : $"{RouteOptions.Scoped.Flag}-rm '{scope} maintenance-page'";
+                : $"{RouteOptions.Overrides.Flag}-rm '{scope} maintenance-page'";
             yield return $"{name} keeps the maintenance page that was set by hand. To end it: swarmnet service update "
                 + $"{flag} {name}{Namespaces.Flag(next.Namespace)}";
         }

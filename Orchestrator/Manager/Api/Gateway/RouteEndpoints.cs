@@ -39,7 +39,7 @@ internal sealed class RouteEndpoints(ApiContext context)
         var gateway = new GatewayHealth(state);
         IReadOnlyList<RouteDto> list =
         [
-            .. services.SelectMany(service => RouteMapper.Write(state, service, gateway, warnings, now))
+            .. services.SelectMany(service => RouteMapper.ToDto(state, service, gateway, warnings, now))
                 .OrderBy(route => route.Host, StringComparer.Ordinal)
                 .ThenBy(route => route.Path, StringComparer.Ordinal),
         ];

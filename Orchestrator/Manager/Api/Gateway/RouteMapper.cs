@@ -16,7 +16,7 @@ internal static class RouteMapper
             : null;
 
     /// <param name="warnings">by host; null if they were not requested</param>
-    public static IEnumerable<RouteDto> Write(
+    public static IEnumerable<RouteDto> ToDto(
         StateSnapshot state, Service service, GatewayHealth gateway, ILookup<string, string>? warnings,
         DateTimeOffset now)
     {

@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Api.Http;
 internal enum ApiSocketKind
 {
     /// <summary>swarmnet's own socket, a loopback port, or the TLS listener.</summary>
-    Own,
+    Daemon,
 
     /// <summary>The socket that tasks get instead of the engine's.</summary>
     Task,
@@ -51,7 +51,7 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
     public override EndPoint? RemoteEndPoint { get => inner.RemoteEndPoint; set => inner.RemoteEndPoint = value; }
 
     public static ApiSocketKind KindOf(HttpContext http) =>
-        http.Features.Get<RawConnection>()?.Kind ?? ApiSocketKind.Own;
+        http.Features.Get<RawConnection>()?.Kind ?? ApiSocketKind.Daemon;
 
     public static Func<ConnectionDelegate, ConnectionDelegate> Middleware(ApiSocketKind kind, TimeProvider time) =>
         next => async inner =>

@@ -26,7 +26,7 @@ internal sealed class ReadBarrierMiddleware(RequestDelegate next, ApiContext con
         && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication already ran the barrier
 
     /// <summary>Tools that watch this host's containers through a task's socket must work without a quorum.</summary>
-    private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own
+    private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Daemon
         && http.RequiredPermission() is { Verb: Verb.Read, Kind: "event" or "network" };
 
     private static bool AllowsStale(HttpContext http) => http.Argument("consistency") switch

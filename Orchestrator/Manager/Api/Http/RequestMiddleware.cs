@@ -91,7 +91,7 @@ internal sealed partial class RequestMiddleware(
         ProposalException { Failure: ProposalFailure.TooLarge } =>
             new(StatusCodes.Status413PayloadTooLarge, error.Message),
         ProposalException { Failure: ProposalFailure.NoLeader } => new(
-            StatusCodes.Status500InternalServerError, $"{NodeRefusals.NoLeader} ({error.Message})",
+            StatusCodes.Status500InternalServerError, $"{NodeRoleErrors.NoLeader} ({error.Message})",
             ErrorCodes.NoLeader),
         ProposalException => ApiException.Unavailable(error.Message),
         OperationCanceledException => ApiException.Unavailable("the daemon is stopping: try again"),

@@ -40,7 +40,7 @@ internal static class BuiltImages
     {
         var tag = PushedReference.TagOf(built);
         if (ImageCatalog.Resolve(state, built.WithoutDigest)?.Name.Digest == built.Digest
-            || !state.Unscoped.Services.Values.Any(other => other.Namespace != ns && Uses(other.Spec, tag).Any()))
+            || !state.AllNamespaces.Services.Values.Any(other => other.Namespace != ns && Uses(other.Spec, tag).Any()))
             return;
         throw ApiException.Conflict(
             $"a service of another namespace uses the image {tag}, and would get this build with its next update. "

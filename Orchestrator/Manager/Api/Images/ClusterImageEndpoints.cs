@@ -44,14 +44,14 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var seesAll = manager.Caller.Has(new Permission(Verb.Read, "image"), Namespaces.All);
-        var state = seesAll ? manager.State.Unscoped : manager.State;
-        var needed = ImageCatalog.NeededImages(state).Select(PushedReference.InEngine)
+        var state = seesAll ? manager.State.AllNamespaces : manager.State;
+        var needed = ImageCatalog.NeededImages(state).Select(PushedReference.EngineNameOf)
             .ToHashSet(StringComparer.Ordinal);
         IReadOnlyList<PushedImageDto> images =
         [
             .. from tag in ImageCatalog.Copies(state).GroupBy(copy => copy.Tag)
                where seesAll || PrivateImages.OwnerOf(tag.Key) == manager.Caller.Namespace
-                   || tag.Any(copy => needed.Contains(PushedReference.InEngine(copy.Image.Reference)))
+                   || tag.Any(copy => needed.Contains(PushedReference.EngineNameOf(copy.Image.Reference)))
                let latest = ImageCatalog.Latest(state, tag)
                from version in tag.GroupBy(copy => copy.Name.Digest)
                let isLatest = version.Key == latest?.Name.Digest
@@ -62,7 +62,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
                    Digest = version.Key,
                    TaggedAt = isLatest ? DateTimeOffset.FromUnixTimeMilliseconds(latest!.Image.TaggedAt) : null,
                    Size = version.Max(copy => copy.Image.Size),
-                   InUse = needed.Contains(PushedReference.InEngine(version.First().Image.Reference)),
+                   InUse = needed.Contains(PushedReference.EngineNameOf(version.First().Image.Reference)),
                    Nodes = [.. version.Select(copy => copy.Node.Description.Hostname).Order(StringComparer.Ordinal)],
                },
         ];
@@ -127,7 +127,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
             ct);
         if (reply.Error.Length > 0)
             AuditTarget.Fail(http);
-        await Respond.JsonAsync(http, Write(node, reply), ClusterImageJson.Wire.NodeImageResultDto);
+        await Respond.JsonAsync(http, ToDto(node, reply), ClusterImageJson.Wire.NodeImageResultDto);
     }
 
     private async Task UntagAsync(HttpContext http)
@@ -213,12 +213,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
         await Parallel.ForAsync(
             0, nodes.Count, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (i, token) => results[i] = skipReason(nodes[i]) is { } reason
-                ? Write(nodes[i], new ImageReply()) with { Skipped = reason }
-                : Write(nodes[i], await call(nodes[i], token)));
+                ? ToDto(nodes[i], new ImageReply()) with { Skipped = reason }
+                : ToDto(nodes[i], await call(nodes[i], token)));
         return [.. results.OrderBy(result => result.Hostname, StringComparer.Ordinal)];
     }
 
-    private static NodeImageResultDto Write(Node node, ImageReply reply) => new()
+    private static NodeImageResultDto ToDto(Node node, ImageReply reply) => new()
     {
         NodeId = node.Id.Value,
         Hostname = node.Description.Hostname,

@@ -98,7 +98,7 @@ internal static class GeneratedTags
         && tag.Equals($"{spec.Name}:latest", StringComparison.OrdinalIgnoreCase);
 
     private static bool IsBuildOfOtherNamespace(StateSnapshot state, string tag, string digest) =>
-        !WasDeployedIn(state, tag, digest) && WasDeployedIn(state.Unscoped, tag, digest);
+        !WasDeployedIn(state, tag, digest) && WasDeployedIn(state.AllNamespaces, tag, digest);
 
     private static bool WasDeployedIn(StateSnapshot state, string tag, string digest) =>
         state.Revisions.Values.Any(revision => IsGeneratedTagOf(revision.Spec, tag)

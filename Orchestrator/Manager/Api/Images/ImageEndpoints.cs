@@ -24,7 +24,7 @@ internal sealed class ImageEndpoints(ApiContext context)
     private async Task FindAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        if (!state.Nodes.Values.Any(node => node.Description.RunsImages))
+        if (!state.Nodes.Values.Any(node => node.Description.RunsContainers))
             throw ApiException.NotImplemented("the nodes of this cluster run plain processes, not images");
         var name = http.RouteText("name");
         if (!name.EndsWith(Suffix, StringComparison.Ordinal))

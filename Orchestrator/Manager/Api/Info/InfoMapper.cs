@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Api.Info;
 /// <summary>Builds this node's info. Never blocks: the CLI requests it often, even without a leader.</summary>
 internal static class InfoMapper
 {
-    public static InfoDto Write(ApiContext context, DateTimeOffset now)
+    public static InfoDto ToDto(ApiContext context, DateTimeOffset now)
     {
         var engine = context.Node.Engine;
         return new InfoDto
@@ -98,14 +98,14 @@ internal static class InfoMapper
             NodeAddr = status.Address,
             LocalNodeState = "active",
             ControlAvailable = status.Role == LocalNodeRole.Manager,
-            Error = status.Error.Length == 0 && group is { Leader: null } ? NodeRefusals.NoLeader : status.Error,
+            Error = status.Error.Length == 0 && group is { Leader: null } ? NodeRoleErrors.NoLeader : status.Error,
             RemoteManagers = group is null
                 ? Wire.ListOrNull(status.Managers, GroupMapper.Remote)
                 : Wire.ListOrNull(group.Members, GroupMapper.Remote),
             Nodes = state?.Nodes.Count ?? 0,
             Managers = group?.Members.Length ?? 0,
             Cluster = state?.Cluster is { } cluster
-                ? ClusterMapper.Write(cluster, context.TlsInfo.Write(cluster), withTokens: false)
+                ? ClusterMapper.ToDto(cluster, context.TlsInfo.Write(cluster), withTokens: false)
                 : null,
             Quorum = group is null ? null : GroupMapper.Quorum(group),
         };

@@ -53,7 +53,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
 
     private async Task InfoAsync(HttpContext http)
     {
-        var nodeInfo = InfoMapper.Write(context, time.GetUtcNow());
+        var nodeInfo = InfoMapper.ToDto(context, time.GetUtcNow());
         // The engine's counts include the containers and images of all namespaces.
         var isClusterWide = Caller.Of(http).Has(new Permission(Verb.Read, "info"), Namespaces.All);
         if (!isClusterWide)
@@ -104,5 +104,5 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
 
     /// <summary>Null except on a task socket. Tools there need the engine's version to select features.</summary>
     private NodeEngine? EngineForTaskSocket(HttpContext http) =>
-        RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
+        RawConnection.KindOf(http) == ApiSocketKind.Daemon ? null : context.Engines.For(http).Clients.Local;
 }

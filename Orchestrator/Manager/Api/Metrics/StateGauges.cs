@@ -38,13 +38,13 @@ internal static class StateGauges
             state => OfEach(services.Of(state), service => service.Failures));
         Add("swarmnet_service_update", "1 for the state of the service's last update", Updates);
         Count("swarmnet_unplaced_tasks",
-            "Tasks waiting to be assigned to a node", state => state.UnplacedTasks.Count());
+            "Tasks waiting to be assigned to a node", state => state.UnscheduledTasks.Count());
         Count("swarmnet_raft_applied_index",
             "Index of the last Raft log entry applied on this manager", state => (long)state.Index);
         meter.CreateObservableGauge("swarmnet_problem", () => context.Manager is { } manager ? Problems(manager) : None,
             null, "1 for each open problem of the cluster");
         meter.CreateObservableGauge("swarmnet_managers_spare",
-            () => context.Manager is { } manager ? [new Measurement<long>(manager.Group.Status.Margin)] : None,
+            () => context.Manager is { } manager ? [new Measurement<long>(manager.Group.Status.FaultTolerance)] : None,
             null, "Managers that can fail without loss of quorum; negative if quorum is lost");
 
         void Count(string name, string help, Func<StateSnapshot, long> count) =>
@@ -59,7 +59,7 @@ internal static class StateGauges
     private static IEnumerable<Measurement<long>> Problems(ManagerContext manager)
     {
         var (state, group) = (manager.Store.Current, manager.Group.Status);
-        var canStore = state.Format >= Formats.Version05 && group.Margin >= 0;
+        var canStore = state.Format >= Formats.Version05 && group.FaultTolerance >= 0;
         var problems = canStore
             ? state.All(StoredKinds.Problems).Values.Select(open => (open.Id, open.IsCritical))
             : ClusterProblems.Of(state, group, manager.Time.GetUtcNow()).Select(found => (found.Id, found.IsCritical));

@@ -84,7 +84,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (scope == PredefinedNetworks.LocalScope)
             throw ApiException.Missing($"network {name} not found in the scope {scope}");
         var state = context.RequireManager(http).State;
-        return NetworkMapper.Write(
+        return NetworkMapper.ToDto(
             state, Lookups.Network(state, name), context.Node.Status.NodeId, http.Flag("verbose"));
     }
 
@@ -125,7 +125,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task<NetworkCreateResponseDto> CreateInClusterAsync(HttpContext http, NetworkCreateDto network)
     {
         var (manager, ct) = (context.RequireManager(http), http.RequestAborted);
-        var spec = NetworkMapper.Read(network);
+        var spec = NetworkMapper.FromDto(network);
         var id = await NetworkWrites.CreateAsync(manager, spec, ct);
         var warning = SpecWarnings.Of(spec, manager.State);
 

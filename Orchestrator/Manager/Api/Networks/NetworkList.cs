@@ -24,7 +24,7 @@ internal static class NetworkList
         var inUse = state is null ? null : new InUse(state);
         var predefined = local.ToLookup(network => NodeNetworks.Has(network.Name));
         return predefined[true]
-            .Concat(state?.Networks.Values.Select(network => NetworkMapper.Write(network, state.Scope)) ?? [])
+            .Concat(state?.Networks.Values.Select(network => NetworkMapper.ToDto(network, state.Scope)) ?? [])
             .Concat(predefined[false])
             .Where(network =>
                 Matches(names, network.Name)

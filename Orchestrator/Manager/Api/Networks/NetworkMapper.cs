@@ -14,7 +14,7 @@ internal static class NetworkMapper
 {
     private const string DefaultIpam = "default";
 
-    public static NetworkSpec Read(NetworkCreateDto dto)
+    public static NetworkSpec FromDto(NetworkCreateDto dto)
     {
         RejectUnsupported(dto);
         return new NetworkSpec
@@ -40,9 +40,9 @@ internal static class NetworkMapper
     }
 
     /// <param name="reader">the stored name of the requesting namespace; null means the network's own</param>
-    public static NetworkDto Write(SwarmNetwork network, string? reader)
+    public static NetworkDto ToDto(SwarmNetwork network, string? reader)
     {
-        var dto = Write(network);
+        var dto = ToDto(network);
         if (reader is null || reader == network.Namespace)
             dto.SharedWith = Wire.ListOrNull(network.SharedWith, Namespaces.FromStored);
         else // with the stack's label, removing a stack of that name would try to remove the network
@@ -51,7 +51,7 @@ internal static class NetworkMapper
         return dto;
     }
 
-    private static NetworkDto Write(SwarmNetwork network) => new()
+    private static NetworkDto ToDto(SwarmNetwork network) => new()
     {
         Name = network.Spec.Name,
         Id = network.Id.Value,
@@ -82,10 +82,10 @@ internal static class NetworkMapper
     /// <summary>Includes the attached containers and peer nodes.</summary>
     /// <param name="localNode">the node whose containers are listed</param>
     /// <param name="verbose">includes the services and tasks of all nodes</param>
-    public static NetworkDto Write(StateSnapshot state, SwarmNetwork network, NodeId? localNode, bool verbose)
+    public static NetworkDto ToDto(StateSnapshot state, SwarmNetwork network, NodeId? localNode, bool verbose)
     {
         var users = NetworkUsers.Of(state, network.Id);
-        var dto = Write(network, state.Scope);
+        var dto = ToDto(network, state.Scope);
         dto.Containers = Containers(state, network, users, localNode);
         dto.Peers = Wire.ListOrNull(Nodes(state, users), node => new PeerDto
         {

@@ -26,7 +26,7 @@ internal static class NetworkSharing
         return
         [
             .. added.Select(ns => state.All(StoredKinds.Namespaces).GetValueOrDefault(ns))
-                .OfType<ClusterNamespace>().Select(Change.Require),
+                .OfType<ClusterNamespace>().Select(Change.Precondition),
             Change.Update(network with
             {
                 SharedWith = network.SharedWith.AddRange(added).Sort(StringComparer.Ordinal),
@@ -63,7 +63,7 @@ internal static class NetworkSharing
 
     /// <summary>The DNS server of version 0.2 would expose other namespaces' names to the default namespace.</summary>
     private static bool LeaksDnsNames(Node node) => node is { IsDown: false, Description.Networking: not null }
-        && !node.Description.Abilities.HasFlag(AgentAbilities.Teams);
+        && !node.Description.Capabilities.HasFlag(AgentCapabilities.MultiTenancy);
 
     private static SwarmNetwork FindOwned(StateSnapshot state, string nameOrId)
     {

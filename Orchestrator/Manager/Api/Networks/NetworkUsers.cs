@@ -15,7 +15,7 @@ internal sealed record NetworkUsers(
     public static NetworkUsers Of(StateSnapshot state, NetworkId network)
     {
         var keys = new SortedSet<string>(
-            state.Claims.StartingWith(Claim.OnNetwork(network)).Select(claim => claim.Value), StringComparer.Ordinal);
+            state.IndexEntries.StartingWith(IndexKey.OnNetwork(network)).Select(entry => entry.Value), StringComparer.Ordinal);
         return new NetworkUsers(
             Lookup(keys, state.Services), Lookup(keys, state.Tasks), Lookup(keys, state.Containers),
             Lookup(keys, state.All(StoredKinds.ServiceNames)))

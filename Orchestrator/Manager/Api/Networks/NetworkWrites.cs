@@ -96,14 +96,14 @@ internal static class NetworkWrites
 
     /// <summary>A task that is terminating on a lost node may never report its exit, so it blocks no removal.</summary>
     public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
-        IsTerminating(state.Unscoped, task) && IsNodeLost(state, task);
+        IsTerminating(state.AllNamespaces, task) && IsNodeLost(state, task);
 
     public static Change Detach(ServiceTask task, NetworkId network) =>
         Change.Update(task with { Addresses = [.. task.Addresses.Where(address => address.Network != network)] });
 
     private static IEnumerable<Change> Removal(StateSnapshot state, SwarmNetwork network)
     {
-        if (IsUsedByOtherNamespace(state.Unscoped, network))
+        if (IsUsedByOtherNamespace(state.AllNamespaces, network))
             throw ApiException.Bad($"network {network.Spec.Name} is in use in another namespace", ErrorCodes.InUse);
         if (network.Spec.Ingress
             && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publisher)
@@ -111,7 +111,7 @@ internal static class NetworkWrites
                 + $"{Name(publisher)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
         var users = NetworkUsers.IncludingUpdates(state, network.Id);
-        var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
+        var lost = NetworkUsers.Of(state.AllNamespaces, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
         var listedTasks = users.Services.IsEmpty ? users.Tasks.Except(lost) : [];
         string[] inUse =
         [

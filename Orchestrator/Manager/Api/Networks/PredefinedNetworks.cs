@@ -16,7 +16,7 @@ internal static class PredefinedNetworks
 
     private static readonly string[] Names = [NodeNetworks.Bridge, NodeNetworks.Host, NodeNetworks.None];
 
-    public static IEnumerable<NetworkDto> All => Names.Select(name => Write(name, IdOf(name), LocalScope));
+    public static IEnumerable<NetworkDto> All => Names.Select(name => ToDto(name, IdOf(name), LocalScope));
 
     /// <param name="text">a name, or a short or full id</param>
     /// <returns>null if it is not a predefined network</returns>
@@ -26,9 +26,9 @@ internal static class PredefinedNetworks
     /// <param name="scope">swarm scope returns the form that services can attach to</param>
     public static NetworkDto? Find(string text, string scope) => NameOf(text) is not { } name
         ? null
-        : Write(name, scope == SwarmScope ? name : IdOf(name), scope == SwarmScope ? SwarmScope : LocalScope);
+        : ToDto(name, scope == SwarmScope ? name : IdOf(name), scope == SwarmScope ? SwarmScope : LocalScope);
 
-    private static NetworkDto Write(string name, string id, string scope) => new()
+    private static NetworkDto ToDto(string name, string id, string scope) => new()
     {
         Name = name,
         Id = id,

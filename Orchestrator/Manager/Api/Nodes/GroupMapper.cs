@@ -26,6 +26,6 @@ internal static class GroupMapper
         Voters = group.Voters,
         Reachable = group.ReachableVoters,
         Learners = group.Members.Length - group.Voters,
-        Margin = group.Margin,
+        Margin = group.FaultTolerance,
     };
 }

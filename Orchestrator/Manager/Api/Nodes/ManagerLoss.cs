@@ -16,20 +16,20 @@ internal static class ManagerLoss
             .Where(other => other.Spec.Role == NodeRole.Manager && other.Id != node.Id)
             .ToArray();
         if (others.Length == 0)
-            throw ApiException.Bad(NodeRefusals.LastToDemote);
+            throw ApiException.Bad(NodeRoleErrors.LastToDemote);
         // Managers that are being demoted do not count, even if they are still Raft members.
         var voters = RemainingVoters.Of(group, member => others.Any(other => other.Id == member.Node));
-        if (group.MemberOf(node.Id) is { Votes: true })
+        if (group.MemberOf(node.Id) is { IsVoter: true })
             RequireQuorum(node, voters, force);
-        return others.Select(Change.Require);
+        return others.Select(Change.Precondition);
     }
 
     private static void RequireQuorum(Node node, RemainingVoters voters, bool force)
     {
         if (voters.All == 0)
-            throw ApiException.Bad($"{NodeRefusals.LastToDemote}: the other managers cannot vote yet. Wait until they "
+            throw ApiException.Bad($"{NodeRoleErrors.LastToDemote}: the other managers cannot vote yet. Wait until they "
                 + "have caught up and node ls shows them as managers");
-        if (voters.Margin < 0 && !force)
+        if (voters.FaultTolerance < 0 && !force)
             throw ApiException.Bad("can't remove member from the raft: this would result in a loss of quorum: without "
                 + $"node {node.Id}, {voters.Reachable} of the {voters.All} remaining managers are reachable, and "
                 + $"{voters.Quorum} are needed for a quorum. Bring managers back first, or demote an unreachable one; "

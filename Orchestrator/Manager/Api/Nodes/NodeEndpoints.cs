@@ -30,7 +30,7 @@ internal sealed class NodeEndpoints(ApiContext context)
         if (http.Argument("filters").Length == 0)
             return Respond.BytesAsync(http, StatusCodes.Status200OK,
                 _all.Get(state, context.TlsInfo.Write(state.Cluster), manager.Group.Status));
-        IReadOnlyList<NodeDto> list = [.. NodeList.Find(state, http).Select(Mapper(manager, state).Write)];
+        IReadOnlyList<NodeDto> list = [.. NodeList.Find(state, http).Select(Mapper(manager, state).ToDto)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListNodeDto);
     }
 
@@ -39,14 +39,14 @@ internal sealed class NodeEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var state = manager.State;
         var node = Lookups.Node(state, http.RouteText("id"));
-        return Respond.JsonAsync(http, Mapper(manager, state).Write(node), WireJson.Default.NodeDto);
+        return Respond.JsonAsync(http, Mapper(manager, state).ToDto(node), WireJson.Default.NodeDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var target = new NodeVersion(http.RouteText("id"), http.ObjectVersion("node"));
-        var spec = NodeMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
+        var spec = NodeMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.NodeSpecDto));
         var before = manager.State;
         await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
         var running = before.TasksOn(Lookups.Node(before, http.RouteText("id")).Id).Values

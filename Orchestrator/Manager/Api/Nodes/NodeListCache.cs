@@ -18,7 +18,7 @@ internal sealed class NodeListCache
         if (cached is not null && ReferenceEquals(cached.Nodes, state.Nodes)
             && ReferenceEquals(cached.Trust, trust) && cached.Group.IsSameAs(group))
             return cached.Body;
-        IReadOnlyList<NodeDto> list = [.. state.Nodes.Values.Select(new NodeMapper(trust, group).Write)];
+        IReadOnlyList<NodeDto> list = [.. state.Nodes.Values.Select(new NodeMapper(trust, group).ToDto)];
         using var buffer = new PooledBuffer();
         Respond.Write(buffer, list, WireJson.Default.IReadOnlyListNodeDto);
         var body = buffer.Written.ToArray();

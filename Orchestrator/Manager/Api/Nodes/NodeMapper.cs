@@ -12,14 +12,14 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
 {
     private const string OverlayPlugin = "Network/overlay";
 
-    public NodeDto Write(Node node) => new()
+    public NodeDto ToDto(Node node) => new()
     {
         Id = node.Id.Value,
         Version = Meta.Version(node.Meta),
         CreatedAt = node.Meta.CreatedAt,
         UpdatedAt = node.Meta.UpdatedAt,
-        Spec = Write(node.Spec),
-        Description = Write(node.Description, trust.Of(node)),
+        Spec = ToDto(node.Spec),
+        Description = ToDto(node.Description, trust.Of(node)),
         Status = new()
         {
             State = StateOf(node).Name(),
@@ -46,7 +46,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
             ? NodeState.Disconnected
             : node.Status.State;
 
-    public static NodeSpec Read(NodeSpecDto dto) => new()
+    public static NodeSpec FromDto(NodeSpecDto dto) => new()
     {
         Name = dto.Name ?? "",
         Labels = Wire.Strings(dto.Labels),
@@ -64,7 +64,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         return new() { Type = plugin[..Math.Max(slash, 0)], Name = plugin[(slash + 1)..] };
     }
 
-    private static NodeSpecDto Write(NodeSpec spec) => new()
+    private static NodeSpecDto ToDto(NodeSpec spec) => new()
     {
         Name = Wire.OrNull(spec.Name),
         Labels = spec.Labels,
@@ -72,11 +72,11 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         Availability = spec.Availability.Name(),
     };
 
-    private static NodeDescriptionDto Write(NodeDescription description, TlsInfoDto tls) => new()
+    private static NodeDescriptionDto ToDto(NodeDescription description, TlsInfoDto tls) => new()
     {
         Hostname = Wire.OrNull(description.Hostname),
         Platform = Platform(description.Platform),
-        Resources = ResourceMapper.Write(description.Resources),
+        Resources = ResourceMapper.ToDto(description.Resources),
         Engine = new()
         {
             EngineVersion = Wire.OrNull(description.EngineVersion),

@@ -40,8 +40,8 @@ internal static class NodeWrites
             var isPromoted = node.Spec.Role != NodeRole.Manager && spec.Role == NodeRole.Manager;
             if (isPromoted && ManagerCount.Problem(state.Nodes.Values) is { } tooMany)
                 throw ApiException.Bad(tooMany);
-            if (!force && GatewayNodes.ChangeProblem(state, node, next) is { } refusal)
-                throw ApiException.Bad(refusal);
+            if (!force && GatewayNodes.ChangeProblem(state, node, next) is { } rejection)
+                throw ApiException.Bad(rejection);
             var isDemoted = node.Spec.Role == NodeRole.Manager && spec.Role == NodeRole.Worker;
             return isDemoted
                 ? ManagerLoss.Preconditions(state, manager.Group.Status, node, force).Prepend(Change.Update(next))
@@ -93,7 +93,7 @@ internal static class NodeWrites
         if (running.FirstOrDefault(task => PodIdentity.AwaitsNode(state, task)) is { } pod)
             throw ApiException.Bad($"node {node.Id} may still be running {state.NameOf(pod)}, a pod of a StatefulSet. "
                 + "Bring the node back, or use --force if you are sure that the host is powered off");
-        if (running.FirstOrDefault(task => NodeFitness.MayStillRun(state, task)) is { } exclusive)
+        if (running.FirstOrDefault(task => NodeEviction.MayStillRun(state, task)) is { } exclusive)
             throw ApiException.Bad(
                 $"node {node.Id} may still be running {state.NameOf(exclusive)}, which is exclusive. "
                 + (node.Status.HasNoDaemon ? "Start its daemon" : "Wait until the node has stopped the task")

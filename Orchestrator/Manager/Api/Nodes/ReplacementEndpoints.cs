@@ -56,7 +56,7 @@ internal sealed class ReplacementEndpoints(ApiContext context)
             return decision.Changes;
         }, http.RequestAborted);
         manager.Audit?.Name = volume.Name;
-        var response = new BackupResponseDto { Runs = run is null ? [] : [BackupMapper.Write(run, manager.State)] };
+        var response = new BackupResponseDto { Runs = run is null ? [] : [BackupMapper.ToDto(run, manager.State)] };
         await Respond.JsonAsync(http, response, VolumeBackupJson.Wire.BackupResponseDto);
     }
 }

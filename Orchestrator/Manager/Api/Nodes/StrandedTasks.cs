@@ -14,10 +14,10 @@ internal static class StrandedTasks
         foreach (var task in tasks.Where(task => state.Service(task.ServiceId) is not null)
             .DistinctBy(task => task.ServiceId))
         {
-            if (UnfitTasks.UnmetConstraint(state, task) is not { } unmet || UnfitTasks.HasOtherNode(state, task))
+            if (TasksToEvict.UnmetConstraint(state, task) is not { } unmet || TasksToEvict.HasOtherNode(state, task))
                 continue;
             var spec = state.SpecOf(task);
-            var outcome = UnfitTasks.IsKeptByBudget(state, task) ? "keep running until one can" : "stop";
+            var outcome = TasksToEvict.IsKeptByBudget(state, task) ? "keep running until one can" : "stop";
             warnings.Add($"{unmet}, and no other node can run the tasks of service "
                 + $"{Namespaces.Qualify(spec.Namespace, spec.Name)}, so they {outcome}");
         }

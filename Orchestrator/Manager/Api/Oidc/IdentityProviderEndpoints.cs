@@ -30,13 +30,13 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         IReadOnlyList<IdentityProviderDto> list =
         [
             .. context.RequireManager(http).State.All(StoredKinds.IdentityProviders).Values
-                .OrderBy(provider => provider.Name, StringComparer.Ordinal).Select(ProviderMapper.Write),
+                .OrderBy(provider => provider.Name, StringComparer.Ordinal).Select(ProviderMapper.ToDto),
         ];
         return Respond.JsonAsync(http, list, OidcJson.Wire.IReadOnlyListIdentityProviderDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
-        http, ProviderMapper.Write(Find(http, context.RequireManager(http).State)), OidcJson.Wire.IdentityProviderDto);
+        http, ProviderMapper.ToDto(Find(http, context.RequireManager(http).State)), OidcJson.Wire.IdentityProviderDto);
 
     private async Task CreateAsync(HttpContext http)
     {

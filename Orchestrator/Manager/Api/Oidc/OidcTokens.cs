@@ -49,7 +49,7 @@ internal static class OidcTokens
         using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(valid.EncodedPayload));
         var claims = new TokenClaims(payload.RootElement.Clone(), new DateTimeOffset(valid.ValidTo, TimeSpan.Zero));
         return claims.PrincipalFor(provider) is null
-            ? throw ApiException.Forbidden(claims.RefusalFor(provider))
+            ? throw ApiException.Forbidden(claims.RejectionFor(provider))
             : claims;
     }
 

@@ -47,7 +47,7 @@ internal static class ProviderMapper
     /// <param name="ns">the default namespace for roles</param>
     public static IdentityProvider Apply(IdentityProvider provider, IdentityProviderDto request, string ns)
     {
-        var old = Write(provider);
+        var old = ToDto(provider);
         if (Differs(request.Name, old.Name) || Differs(request.Issuer, old.Issuer)
             || Differs(request.ClientId, old.ClientId) || Differs(request.Audience, old.Audience))
             throw ApiException.Bad(
@@ -80,7 +80,7 @@ internal static class ProviderMapper
         static bool Differs(string? given, string? stored) => given is not null && given != stored;
     }
 
-    public static IdentityProviderDto Write(IdentityProvider provider) => new()
+    public static IdentityProviderDto ToDto(IdentityProvider provider) => new()
     {
         Name = provider.Name,
         Version = provider.Meta.Version,
@@ -92,14 +92,14 @@ internal static class ProviderMapper
         Scopes = provider.Scopes,
         UserClaim = provider.UserClaim,
         GroupsClaim = provider.GroupsClaim,
-        Groups = [.. provider.Groups.Select(Write)],
-        Rules = [.. provider.Rules.Select(Write)],
+        Groups = [.. provider.Groups.Select(ToDto)],
+        Rules = [.. provider.Rules.Select(ToDto)],
     };
 
-    private static GroupMappingDto Write(GroupMapping mapping) =>
+    private static GroupMappingDto ToDto(GroupMapping mapping) =>
         new() { Group = mapping.Group, Roles = Texts(mapping.Bindings) };
 
-    private static ClaimRuleDto Write(ClaimRule rule) => new() { Claims = rule.Claims, Roles = Texts(rule.Bindings) };
+    private static ClaimRuleDto ToDto(ClaimRule rule) => new() { Claims = rule.Claims, Roles = Texts(rule.Bindings) };
 
     private static string[] Texts(ImmutableArray<RoleBinding> roles) => [.. roles.Select(role => role.ToString())];
 

@@ -43,7 +43,7 @@ internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
     }
 
     /// <summary>Why <see cref="PrincipalFor"/> returns null. It does not reveal the provider's mappings.</summary>
-    public string RefusalFor(IdentityProvider provider)
+    public string RejectionFor(IdentityProvider provider)
     {
         if (NameFor(provider) is not { } name)
             return provider.UserClaim == Email

@@ -26,13 +26,13 @@ internal static class PluginDiagnosis
         var nodes = state.Nodes.Values.Where(
             node => (node.IsReady || node.Id == context.Node.Status.NodeId)
                 && plugins.Any(plugin => plugin.RunsOn(node.Spec.Role)));
-        var survey = await PluginSurvey.RunAsync(context, manager, nodes, "", ct);
-        return findings.Concat(plugins.SelectMany(plugin => Of(plugin, survey)));
+        var statuses = await PluginStatusQuery.RunAsync(context, manager, nodes, "", ct);
+        return findings.Concat(plugins.SelectMany(plugin => Of(plugin, statuses)));
     }
 
-    public static ImmutableArray<Finding> Of(PluginRecord plugin, ImmutableArray<NodePlugins> survey)
+    public static ImmutableArray<Finding> Of(PluginRecord plugin, ImmutableArray<NodePlugins> statuses)
     {
-        var nodes = survey.RemoveAll(node => !plugin.RunsOn(node.Node.Spec.Role));
+        var nodes = statuses.RemoveAll(node => !plugin.RunsOn(node.Node.Spec.Role));
         PluginManifest[] manifests = [.. nodes.Select(node => node.Of(plugin.Name).Manifest).OfType<PluginManifest>()];
         ImmutableArray<Finding> findings =
         [

@@ -31,12 +31,12 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var state = manager.State;
-        var statuses = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, "", http.RequestAborted);
+        var statuses = await PluginStatusQuery.RunAsync(context, manager, state.Nodes.Values, "", http.RequestAborted);
         IReadOnlyList<ClusterPluginDto> plugins =
         [
             .. statuses.SelectMany(node => node.Reports).Select(report => report.Name)
                 .Union(state.All(StoredKinds.Plugins).Keys).Order(StringComparer.Ordinal)
-                .Select(name => PluginMapper.Write(RecordOf(state, name), statuses)),
+                .Select(name => PluginMapper.ToDto(RecordOf(state, name), statuses)),
         ];
         await Respond.JsonAsync(http, plugins, PluginJson.Wire.IReadOnlyListClusterPluginDto);
     }
@@ -45,8 +45,8 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         var (manager, name) = (context.RequireManager(http), NameOf(http));
         var state = manager.State;
-        var statuses = await PluginSurvey.RunAsync(context, manager, state.Nodes.Values, name, http.RequestAborted);
-        var plugin = PluginMapper.Write(RecordOf(state, name), statuses);
+        var statuses = await PluginStatusQuery.RunAsync(context, manager, state.Nodes.Values, name, http.RequestAborted);
+        var plugin = PluginMapper.ToDto(RecordOf(state, name), statuses);
         if (plugin.Nodes.Count == 0 && !state.All(StoredKinds.Plugins).ContainsKey(name))
             throw ApiException.Missing($"plugin {name} not found");
         await Respond.JsonAsync(http, plugin, PluginJson.Wire.ClusterPluginDto);
@@ -62,7 +62,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         // Changing only the failure policy is the way to bypass a broken admission plugin, so it skips the node checks.
         var nodes = manager.State.Nodes.Values.Where(
             node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
-        var statuses = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
+        var statuses = await PluginStatusQuery.RunAsync(context, manager, nodes, name, ct);
         // New settings may repair a broken plugin, so only nodes on which the plugin is running can block the change.
         if (!enables)
             statuses = statuses.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);

@@ -9,7 +9,7 @@ internal static class PluginMapper
     public const string Refuse = "refuse";
     public const string Allow = "allow";
 
-    public static ClusterPluginDto Write(PluginRecord record, ImmutableArray<NodePlugins> nodes)
+    public static ClusterPluginDto ToDto(PluginRecord record, ImmutableArray<NodePlugins> nodes)
     {
         PluginManifest[] manifests = [.. nodes.Select(node => node.Of(record.Name).Manifest).OfType<PluginManifest>()];
         var manifest = manifests.FirstOrDefault();
@@ -28,7 +28,7 @@ internal static class PluginMapper
             Enabled = record.Enabled,
             Timeout = record.Timeout.Ticks * TimeSpan.NanosecondsPerTick,
             OnFailure = record.FailsOpen ? Allow : Refuse,
-            Settings = [.. declared.Concat(undeclared).Select(setting => Write(setting, record, manifests))],
+            Settings = [.. declared.Concat(undeclared).Select(setting => ToDto(setting, record, manifests))],
             Nodes =
             [
                 .. from node in nodes
@@ -56,7 +56,7 @@ internal static class PluginMapper
             : report;
     }
 
-    private static PluginSettingDto Write(PluginSetting setting, PluginRecord record, PluginManifest[] manifests)
+    private static PluginSettingDto ToDto(PluginSetting setting, PluginRecord record, PluginManifest[] manifests)
     {
         var isSecret = record.SecretSettings.Contains(setting.Name)
             || manifests.Any(manifest => PluginSettings.IsSecret(manifest, record, setting.Name));

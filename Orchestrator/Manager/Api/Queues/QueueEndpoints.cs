@@ -33,12 +33,12 @@ internal sealed class QueueEndpoints(ApiContext context)
 
     private IReadOnlyList<QueueDto> VisibleTo(HttpContext http)
     {
-        var state = (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)).Store.Current;
+        var state = (context.Manager ?? throw NodeRoleErrors.NotManager(context.Node.Status)).Store.Current;
         var (caller, isEnabled) = (Caller.Of(http), QueueShares.AreEnabled(state));
         return
         [
             .. QueueReport.Of(state).Where(queue => caller.HasRoleIn(queue.Name))
-                .Select(queue => QueueMapper.Write(queue, isEnabled)),
+                .Select(queue => QueueMapper.ToDto(queue, isEnabled)),
         ];
     }
 }

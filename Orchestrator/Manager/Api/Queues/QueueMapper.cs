@@ -16,7 +16,7 @@ internal static class QueueMapper
         stored ??= new();
         var guarantees = stored.Guarantees.ToDictionary(item => item.Resource, StringComparer.Ordinal);
         foreach (var (resource, requested) in request.Guarantees ?? ImmutableDictionary<string, GuaranteeDto>.Empty)
-            if (Read(resource, requested) is { } guarantee)
+            if (FromDto(resource, requested) is { } guarantee)
                 guarantees[resource] = guarantee;
             else
                 guarantees.Remove(resource);
@@ -73,7 +73,7 @@ internal static class QueueMapper
             string.Create(CultureInfo.InvariantCulture, $"{(double)scaled / total / 100:0.##}%");
     }
 
-    public static QueueSettingsDto Write(QueueSettings settings) => new()
+    public static QueueSettingsDto ToDto(QueueSettings settings) => new()
     {
         Weight = settings.Weight,
         Guarantees = settings.Guarantees.ToDictionary(
@@ -84,11 +84,11 @@ internal static class QueueMapper
         Reclaimable = !settings.IsProtected,
     };
 
-    public static QueueDto Write(QueueReport queue, bool isEnabled) => new()
+    public static QueueDto ToDto(QueueReport queue, bool isEnabled) => new()
     {
         Name = queue.Name,
         Enabled = isEnabled,
-        Settings = Write(queue.Settings),
+        Settings = ToDto(queue.Settings),
         Resources =
         [
             .. queue.Resources.Select(item => new QueueResourceDto
@@ -106,7 +106,7 @@ internal static class QueueMapper
     private static ResourceGuarantee? GuaranteeOf(ClusterNamespace? row, string resource) =>
         row?.Queue?.Guarantees.FirstOrDefault(item => item.Resource == resource);
 
-    private static ResourceGuarantee? Read(string resource, GuaranteeDto? requested) => requested switch
+    private static ResourceGuarantee? FromDto(string resource, GuaranteeDto? requested) => requested switch
     {
         { Amount: -1, Percent: null } => null,
         { Amount: long amount and >= 0, Percent: null } => new() { Resource = resource, Amount = amount },

@@ -31,7 +31,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
     /// <summary>Lists the namespaces in which the caller has a role. The selected namespace need not exist.</summary>
     private Task ListAsync(HttpContext http)
     {
-        var state = (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)).Store.Current;
+        var state = (context.Manager ?? throw NodeRoleErrors.NotManager(context.Node.Status)).Store.Current;
         var (caller, rows) = (Caller.Of(http), state.All(StoredKinds.Namespaces));
         IReadOnlyList<NamespaceDto> list =
         [
@@ -84,7 +84,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         {
             var history = StackRetention.DeleteAll(state.In(name));
             var withoutHistory = StateStore.After(state, Transaction.Of(history), out _)!;
-            RemovalBlockers.RequireNone(withoutHistory, Claim.OnNamespace(name), $"namespace {name}");
+            RemovalBlockers.RequireNone(withoutHistory, IndexKey.OnNamespace(name), $"namespace {name}");
             var row = Find(state, name);
             RequireNoLeftovers(state.In(name), name);
             return [.. history, Change.Delete(row)];
@@ -144,7 +144,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         return
         [
             change,
-            .. state.All(StoredKinds.Namespaces).Values.Where(row => row.Name != change.Key).Select(Change.Require),
+            .. state.All(StoredKinds.Namespaces).Values.Where(row => row.Name != change.Key).Select(Change.Precondition),
         ];
     }
 
@@ -164,7 +164,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
             NanoCpus = row.Quota.NanoCpus, MemoryBytes = row.Quota.MemoryBytes, Tasks = row.Quota.Tasks,
             Ports = row.Quota.Ports,
         },
-        Queue = row.Queue is null ? null : QueueMapper.Write(row.Queue),
+        Queue = row.Queue is null ? null : QueueMapper.ToDto(row.Queue),
         Used = new()
         {
             NanoCpus = long.CreateSaturating(used.NanoCpus), MemoryBytes = long.CreateSaturating(used.MemoryBytes),

@@ -27,7 +27,7 @@ internal static class QuotaAdmission
                 ? changes
                 : throw ApiException.Conflict($"namespace {ns} was removed");
         if (stored.Quota.IsUnlimited)
-            return changes.Insert(0, Change.Require(stored));
+            return changes.Insert(0, Change.Precondition(stored));
         QuotaUsage added = default;
         foreach (var next in changes.Select(change => change.Value).OfType<Service>())
         {

@@ -27,9 +27,9 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.BackupRequestDto);
         var passphrase = Passphrases.ValidateNew(request.Passphrase);
-        var image = BackupImage.Of(manager.Store.Current, manager.Time.GetUtcNow());
+        var backup = SerializedBackup.Of(manager.Store.Current, manager.Time.GetUtcNow());
         http.Response.ContentType = "application/octet-stream";
-        await StateBackup.WriteAsync(http.Response.Body, image, passphrase, manager.Ids, http.RequestAborted);
+        await StateBackup.WriteAsync(http.Response.Body, backup, passphrase, manager.Ids, http.RequestAborted);
     }
 
     /// <summary>Rotates only this manager's key; each manager has its own.</summary>
@@ -38,7 +38,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
 
     private async Task RestoreAsync(HttpContext http)
     {
-        NodeRefusals.RequireNotMember(context.Node.Status);
+        NodeRoleErrors.RequireNotMember(context.Node.Status);
         // The backup reader enforces its own size limit.
         http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
         var request = await RestoreRequestReader.ReadAsync(http.Request.Body, http.RequestAborted);
@@ -50,7 +50,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
             Services = restored.Services,
             FormerManagers = restored.FormerManagers,
             AutoLock = restored.AutoLock,
-            ForkedAt = restored.ForkedAt,
+            ForkedAt = restored.LastRestoredAt,
         };
         await Respond.JsonAsync(http, dto, WireJson.Default.RestoreResponseDto);
     }

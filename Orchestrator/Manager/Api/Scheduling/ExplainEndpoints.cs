@@ -39,20 +39,20 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var state = manager.State;
         var service = Lookups.Service(state, http.RouteText("id"));
-        WaitingTasks[] all = [.. WaitingTasks.Of(state, service.Id)];
+        PendingTasks[] all = [.. PendingTasks.Of(state, service.Id)];
         var waiting = all.FirstOrDefault(tasks => tasks.Revision.Number == service.TemplateRevision)
             ?? all.FirstOrDefault();
         var revision = waiting?.Revision ?? state.Revision(service.Id, service.TemplateRevision)
             ?? throw ApiException.Missing($"service {service.Id} has no revision {service.TemplateRevision}");
         var usage = await UsagePlacement.ReadAsync(manager, [service.Spec], http.RequestAborted);
-        var explanation = ExplainMapper.Write(
+        var explanation = ExplainMapper.ToDto(
             state, service, waiting, new Explainer(state, Now, usage).Explain(revision),
             FailingSlot.Of(state, service.Id, Now), UnreadyTasks(state, service));
         var canReachData = explanation.Next.Fitting > 0 || (waiting is null && HasTaskOnLiveNode(state, service));
         if (revision.Spec.Template.HasMounts() && canReachData)
             OmitVolumeAdvice(explanation.Next);
         var domains = await DomainDiagnosis.RunAsync(manager, state, [service], http.RequestAborted);
-        explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.Write)];
+        explanation.Domains = domains.Count == 0 ? null : [.. domains.Select(FindingMapper.ToDto)];
         explanation.Problems = ProblemsOf(manager, problem => problem.Service?.Id == service.Id);
         explanation.Autoscaling = await AutoscalingExplanation.ReadAsync(manager, state, service, http.RequestAborted);
         await Respond.JsonAsync(http, explanation, WireJson.Default.ServiceExplanationDto);
@@ -86,12 +86,12 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var revision = state.Revision(task.ServiceId, task.Revision);
         var usage = await UsagePlacement.ReadAsync(
             manager, state.Service(task.ServiceId) is { } service ? [service.Spec] : [], http.RequestAborted);
-        var next = state.IsUnplaced(task) && revision is not null
+        var next = state.IsUnscheduled(task) && revision is not null
             ? new Explainer(state, Now, usage).Explain(revision, task)
             : null;
         await Respond.JsonAsync(
             http,
-            ExplainMapper.Write(
+            ExplainMapper.ToDto(
                 state, task, Explainer.VerdictOf(state, task, Now, usage), next, FailingSlot.Of(state, task, Now)),
             WireJson.Default.TaskExplanationDto);
     }
@@ -103,7 +103,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
         var node = Lookups.Node(state, http.RouteText("id"));
         var usage = await UsagePlacement.ReadAsync(
             manager, state.Services.Values.Select(service => service.Spec), http.RequestAborted);
-        var explanation = ExplainMapper.Write(NodeExplanation.Of(state, node, Now, usage));
+        var explanation = ExplainMapper.ToDto(NodeExplanation.Of(state, node, Now, usage));
         explanation.Problems = ProblemsOf(manager, problem => problem.Node?.Id == node.Id);
         await Respond.JsonAsync(http, explanation, WireJson.Default.NodeExplanationDto);
     }
@@ -114,11 +114,11 @@ internal sealed class ExplainEndpoints(ApiContext context)
     private async Task PlanServiceAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
+        var spec = ServiceSpecMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var (plan, changes) = ServiceWrites.Plan(
             manager, spec, await UsagePlacement.ReadAsync(manager, [spec], http.RequestAborted));
-        var warnings = PluginReviews.Join(
-            SpecWarnings.Of(spec, manager.State), await ReviewEndpoint.UnlessSkippedAsync(http, manager, changes));
-        await Respond.JsonAsync(http, ExplainMapper.Write(plan, warnings), WireJson.Default.PlacementPlanDto);
+        var warnings = PluginAdmission.Join(
+            SpecWarnings.Of(spec, manager.State), await AdmissionEndpoint.UnlessSkippedAsync(http, manager, changes));
+        await Respond.JsonAsync(http, ExplainMapper.ToDto(plan, warnings), WireJson.Default.PlacementPlanDto);
     }
 }

@@ -14,17 +14,17 @@ internal static class ExplainMapper
 {
     private const int MaxFailing = 5;
 
-    public static ServiceExplanationDto Write(
-        StateSnapshot state, Service service, WaitingTasks? waiting, Explanation next,
+    public static ServiceExplanationDto ToDto(
+        StateSnapshot state, Service service, PendingTasks? pending, Explanation next,
         IReadOnlyList<FailingSlot> failing, IReadOnlyList<ServiceTask> unready) => new()
     {
         ServiceId = service.Id.Value,
         Name = service.Spec.Name,
-        Waiting = waiting?.Count ?? 0,
-        WaitingSince = waiting?.Since,
-        Err = waiting is null ? null : Wire.OrNull(waiting.Reason),
-        Next = Write(next),
-        Failing = Wire.ListOrNull([.. failing.Take(MaxFailing)], slot => Write(state, slot)),
+        Waiting = pending?.Count ?? 0,
+        WaitingSince = pending?.Since,
+        Err = pending is null ? null : Wire.OrNull(pending.Reason),
+        Next = ToDto(next),
+        Failing = Wire.ListOrNull([.. failing.Take(MaxFailing)], slot => ToDto(state, slot)),
         FailingTasks = failing.Count,
         Unready = Wire.ListOrNull(
             [.. unready.Take(MaxFailing)],
@@ -37,7 +37,7 @@ internal static class ExplainMapper
             }),
     };
 
-    public static TaskExplanationDto Write(
+    public static TaskExplanationDto ToDto(
         StateSnapshot state, ServiceTask task, NodeVerdict? verdict, Explanation? next, FailingSlot? failing) => new()
     {
         TaskId = task.Id.Value,
@@ -46,12 +46,12 @@ internal static class ExplainMapper
         DesiredState = Restarts.DesiredOf(state, task).Name(),
         Since = task.Status.Timestamp,
         Err = Wire.OrNull(task.Status.Error),
-        Node = verdict is null ? null : Write(verdict),
-        Next = next is null ? null : Write(next),
-        Failing = failing is null ? null : Write(state, failing),
+        Node = verdict is null ? null : ToDto(verdict),
+        Next = next is null ? null : ToDto(next),
+        Failing = failing is null ? null : ToDto(state, failing),
     };
 
-    private static FailingTaskDto Write(StateSnapshot state, FailingSlot slot) => new()
+    private static FailingTaskDto ToDto(StateSnapshot state, FailingSlot slot) => new()
     {
         TaskId = slot.Failed?.Id.Value,
         Name = state.NameOf(slot.Newest),
@@ -63,9 +63,9 @@ internal static class ExplainMapper
         Again = slot.RetryAt,
     };
 
-    public static NodeExplanationDto Write(NodeExplanation explanation)
+    public static NodeExplanationDto ToDto(NodeExplanation explanation)
     {
-        var (node, usage) = (explanation.Node, explanation.Usage);
+        var (node, usage) = (explanation.Node, explanation.Allocated);
         return new()
         {
             NodeId = node.Id.Value,
@@ -73,7 +73,7 @@ internal static class ExplainMapper
             State = node.Status.State.Name(),
             Availability = node.Spec.Availability.Name(),
             Tasks = usage.Tasks,
-            Reserved = ResourceMapper.Write(new NodeResources
+            Reserved = ResourceMapper.ToDto(new NodeResources
             {
                 NanoCpus = usage.NanoCpus,
                 MemoryBytes = usage.MemoryBytes,
@@ -82,19 +82,19 @@ internal static class ExplainMapper
                     .. usage.Generic.Select(kind => new GenericResource { Kind = kind.Key, Count = kind.Value }),
                 ],
             }),
-            Capacity = ResourceMapper.Write(explanation.Capacity),
+            Capacity = ResourceMapper.ToDto(explanation.Capacity),
             Networks = new()
             {
                 Err = ClosedPorts.ProblemOf(node),
                 Encrypts = node.Description.Networking is { PublicKey.Length: > 0 },
-                ClosedPorts = Wire.ListOrNull(node.Description.Networking?.TakenPorts ?? [], port => port),
+                ClosedPorts = Wire.ListOrNull(node.Description.Networking?.PortConflicts ?? [], port => port),
             },
-            Waiting = [.. explanation.Waiting.Select(Write)],
+            Waiting = [.. explanation.Pending.Select(ToDto)],
             LeftOut = explanation.Omitted,
         };
     }
 
-    public static PlacementPlanDto Write(PlacementPlan plan, IReadOnlyList<string>? warnings) => new()
+    public static PlacementPlanDto ToDto(PlacementPlan plan, IReadOnlyList<string>? warnings) => new()
     {
         Tasks = plan.Tasks,
         Placed = plan.Placed,
@@ -102,7 +102,7 @@ internal static class ExplainMapper
         {
             NodeId = node.Node.Id.Value, Name = NameOf(node.Node), Tasks = node.Tasks,
         })],
-        Next = Write(plan.Explanation),
+        Next = ToDto(plan.Explanation),
         PushedOut = Wire.ListOrNull(plan.Preemptions, preempted => new PushedOutDto
         {
             NodeId = preempted.Node.Id.Value, Name = NameOf(preempted.Node), Tasks = preempted.Tasks,
@@ -110,7 +110,7 @@ internal static class ExplainMapper
         Warnings = warnings,
     };
 
-    private static PlacementDecisionDto Write(Explanation explanation) => new()
+    private static PlacementDecisionDto ToDto(Explanation explanation) => new()
     {
         Strategy = ApiEnums.Of(explanation.Strategy),
         SpreadOver = Wire.ListOrNull(explanation.SpreadOver, key => key),
@@ -123,46 +123,46 @@ internal static class ExplainMapper
         Nodes = explanation.Nodes,
         Fitting = explanation.EligibleCount,
         Alike = explanation.Tied,
-        Best = [.. explanation.Best.Select(Write)],
-        Refusals = [.. explanation.Rejections.Select(Write)],
+        Best = [.. explanation.Best.Select(ToDto)],
+        Refusals = [.. explanation.Rejections.Select(ToDto)],
         LeftOut = explanation.Nodes - explanation.Best.Length
-            - explanation.Rejections.Sum(refusals => refusals.Shown.Length),
+            - explanation.Rejections.Sum(rejections => rejections.Shown.Length),
         Reason = Wire.OrNull(explanation.Reason),
     };
 
-    private static WaitingServiceDto Write(WaitingVerdict waiting) => new()
+    private static WaitingServiceDto ToDto(PendingVerdict pending) => new()
     {
-        ServiceId = waiting.Tasks.Revision.ServiceId.Value,
-        Name = waiting.Tasks.Revision.Spec.Name,
-        Tasks = waiting.Tasks.Count,
-        Since = waiting.Tasks.Since,
-        Verdict = Write(waiting.Verdict),
+        ServiceId = pending.Tasks.Revision.ServiceId.Value,
+        Name = pending.Tasks.Revision.Spec.Name,
+        Tasks = pending.Tasks.Count,
+        Since = pending.Tasks.Since,
+        Verdict = ToDto(pending.Verdict),
     };
 
-    private static FilterRefusalsDto Write(FilterRejections refusals) => new()
+    private static FilterRefusalsDto ToDto(FilterRejections rejections) => new()
     {
-        Filter = refusals.Filter,
-        Nodes = refusals.Nodes,
-        Summary = refusals.Summary,
-        Wakes = refusals.RetryTriggers, // the events that trigger another scheduling attempt
-        Shown = [.. refusals.Shown.Select(Write)],
+        Filter = rejections.Filter,
+        Nodes = rejections.Nodes,
+        Summary = rejections.Summary,
+        Wakes = rejections.RetryTriggers, // the events that trigger another scheduling attempt
+        Shown = [.. rejections.Shown.Select(ToDto)],
     };
 
-    private static NodeVerdictDto Write(NodeVerdict verdict)
+    private static NodeVerdictDto ToDto(NodeVerdict verdict)
     {
         var dto = new NodeVerdictDto { NodeId = verdict.Node.Id.Value, Name = NameOf(verdict.Node) };
         return verdict switch
         {
-            EligibleNode fits => dto with { Fits = true, Score = Write(fits.Score) },
-            RejectedNode refuses => dto with
+            EligibleNode fits => dto with { Fits = true, Score = ToDto(fits.Score) },
+            RejectedNode rejected => dto with
             {
-                Filter = refuses.Filter, Detail = refuses.Detail, Remedy = refuses.Remedy,
+                Filter = rejected.Filter, Detail = rejected.Detail, Remedy = rejected.Remedy,
             },
             _ => throw new InvariantException($"unknown verdict: {verdict}"),
         };
     }
 
-    private static NodeScoreDto Write(NodeScore score) => new()
+    private static NodeScoreDto ToDto(NodeScore score) => new()
     {
         Failures = score.Failures,
         UnmetWishes = score.UnmetSoftConstraints,
@@ -182,5 +182,5 @@ internal static class ExplainMapper
         Tasks = score.Tasks,
     };
 
-    private static string NameOf(Node node) => RefusalDetails.NameOf(node);
+    private static string NameOf(Node node) => RejectionDetails.NameOf(node);
 }

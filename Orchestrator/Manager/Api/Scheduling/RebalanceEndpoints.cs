@@ -31,6 +31,6 @@ internal sealed class RebalanceEndpoints(ApiContext context)
         var plan = request.DryRun == true
             ? rebalancing.Plan(manager.State)
             : await rebalancing.BeginAsync(http.RequestAborted);
-        await Respond.JsonAsync(http, RebalanceMapper.Write(plan), WireJson.Default.RebalanceDto);
+        await Respond.JsonAsync(http, RebalanceMapper.ToDto(plan), WireJson.Default.RebalanceDto);
     }
 }

@@ -9,9 +9,9 @@ internal static class RebalanceMapper
 
     private const int MaxHotNodes = 10;
 
-    public static RebalanceDto Write(RebalancePlan plan) => new()
+    public static RebalanceDto ToDto(RebalancePlan plan) => new()
     {
-        Moves = [.. plan.Moves.Select(Write)],
+        Moves = [.. plan.Moves.Select(ToDto)],
         LeftAlone =
         [
             .. plan.SkippedServices.Take(MaxSkipped).Select(
@@ -22,7 +22,7 @@ internal static class RebalanceMapper
             hot => new HotNodeDto { Name = hot.Node.Description.Hostname, LoadPercent = hot.LoadPercent })],
     };
 
-    private static MoveDto Write(TaskMove move) => new()
+    private static MoveDto ToDto(TaskMove move) => new()
     {
         Task = move.Task.Id.Value,
         Service = move.Service.UniqueName!,

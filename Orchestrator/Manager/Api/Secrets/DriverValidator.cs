@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Secrets;
 /// <summary>Checks a secret whose values come from a plugin.</summary>
 internal static class DriverValidator
 {
-    public static void Check(ManagerContext manager, TaskFile file)
+    public static void Check(ManagerContext manager, SecretOrConfig file)
     {
         if (file.Driver is not { } driver)
             return;

@@ -30,10 +30,10 @@ internal sealed record FileKind
     /// <summary>The exclusive upper limit on the data size.</summary>
     public required int SizeLimit { get; init; }
 
-    public required Func<FileId, string, TaskFile> New { get; init; }
+    public required Func<FileId, string, SecretOrConfig> New { get; init; }
 
     /// <summary>Looks up by id, name or id prefix.</summary>
-    public required Func<StateSnapshot, string, TaskFile> Find { get; init; }
+    public required Func<StateSnapshot, string, SecretOrConfig> Find { get; init; }
 
-    public required Func<StateSnapshot, IEnumerable<TaskFile>> All { get; init; }
+    public required Func<StateSnapshot, IEnumerable<SecretOrConfig>> All { get; init; }
 }

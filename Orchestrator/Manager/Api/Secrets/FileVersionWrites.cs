@@ -17,7 +17,7 @@ internal static class FileVersionWrites
     /// <param name="deferred">names of services to skip, because the caller updates them later</param>
     /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
-        ManagerContext manager, FileKind kind, string name, Func<TaskFile, TaskFile> next, string[] deferred,
+        ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig, SecretOrConfig> next, string[] deferred,
         CancellationToken ct) =>
         PutAsync(manager, kind, name, versions => next(versions[0]), deferred, ct);
 
@@ -40,7 +40,7 @@ internal static class FileVersionWrites
             };
         }, deferred: [], ct);
 
-    private static TaskFile Find(FileKind kind, TaskFile[] versions, ulong? number)
+    private static SecretOrConfig Find(FileKind kind, SecretOrConfig[] versions, ulong? number)
     {
         var name = versions[0].Name;
         if (number is not { } requested)
@@ -52,25 +52,25 @@ internal static class FileVersionWrites
 
     /// <param name="build">builds the desired version from all versions, newest first</param>
     private static async Task<(FileId Id, bool IsNew)> PutAsync(
-        ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> build, string[] deferred,
+        ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig[], SecretOrConfig> build, string[] deferred,
         CancellationToken ct)
     {
         var id = FileId.From(manager.Ids.Next());
         var newest = id;
         await manager.CommitAsync(state =>
         {
-            TaskFile[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
+            SecretOrConfig[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
             var desired = build(versions);
-            TaskFileValidator.Check(kind, desired);
-            TaskFileWrites.RequireFields(manager, desired);
+            SecretOrConfigValidator.Check(kind, desired);
+            SecretOrConfigWrites.RequireFields(manager, desired);
             if (HasContentOf(current, desired))
             {
                 newest = current.Id;
-                return TaskFileWrites.Relabelled(current, desired.Labels, now);
+                return SecretOrConfigWrites.Relabelled(current, desired.Labels, now);
             }
             if (desired.Driver is not null)
-                TaskFileWrites.RequireNoBackup(new InUse(state), current);
+                SecretOrConfigWrites.RequireNoBackup(new InUse(state), current);
             if (desired is Secret secret && GatewayProblem(state, secret, id, now) is { } problem)
                 throw ApiException.Bad(problem);
             var settings = DnsDomainWrites.Rotate(state, current, desired with { Id = id }, manager.Caller, now);
@@ -93,7 +93,7 @@ internal static class FileVersionWrites
         ((change.Value as Service)?.Spec ?? (change.Value as ServiceRevision)?.Spec)?.Name;
 
     /// <summary>Compares in constant time. A plugin's value is unknown, so it always differs.</summary>
-    private static bool HasContentOf(TaskFile current, TaskFile desired) => current.IsTemplate == desired.IsTemplate
+    private static bool HasContentOf(SecretOrConfig current, SecretOrConfig desired) => current.IsTemplate == desired.IsTemplate
         && current.Driver is null && desired.Driver is null
         && CryptographicOperations.FixedTimeEquals(current.Data.Span, desired.Data.Span);
 }

@@ -94,7 +94,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
     private static ILookup<string, string> ServicesByAccount(StateSnapshot state, string ns) =>
         state.ServicesWithHistory.Select(id => new ServiceId(id))
             .SelectMany(id => state.Service(id) is { } service
-                ? ServiceReach.SpecsInUse(state, service)
+                ? TransitiveAccess.SpecsInUse(state, service)
                 : state.TasksOf(id).Values.Where(task => !task.Status.State.IsTerminal()).Select(state.SpecOf))
             .Where(spec => spec.Namespace == ns)
             .SelectMany(spec => SpecReferences.Of(spec, ReferenceKind.ServiceAccount), (spec, name) => (spec, name))

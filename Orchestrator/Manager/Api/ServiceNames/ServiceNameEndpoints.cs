@@ -36,7 +36,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
                     && filters.Any("service", service => name.Spec.Services.Select(SlotTargets.ServiceOf)
                         .Contains(service, StringComparer.OrdinalIgnoreCase)))
                 .OrderBy(name => name.Spec.Name, StringComparer.Ordinal)
-                .Select(name => ServiceNameMapper.Write(state, name)),
+                .Select(name => ServiceNameMapper.ToDto(state, name)),
         ];
         return Respond.JsonAsync(http, list, ServiceNameJson.Wire.IReadOnlyListServiceNameDto);
     }
@@ -52,7 +52,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
         var (id, meta) = (manager.Ids.Next(), ObjectMeta.New(manager.Time.GetUtcNow()));
         await manager.CommitAsync(state => ServiceNameWrites.Create(state, new ServiceNameRecord
         {
-            Id = id, Meta = meta, Namespace = manager.Namespace, Spec = ServiceNameMapper.Read(state, request),
+            Id = id, Meta = meta, Namespace = manager.Namespace, Spec = ServiceNameMapper.FromDto(state, request),
         }), http.RequestAborted);
         await ShowAsync(http, StatusCodes.Status201Created, manager.State, id);
     }
@@ -68,7 +68,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
             var stored = Find(state, id);
             if (stored.Meta.Version != version)
                 throw ApiException.OutOfSequence();
-            var (spec, now) = (ServiceNameMapper.Read(state, request), manager.Time.GetUtcNow());
+            var (spec, now) = (ServiceNameMapper.FromDto(state, request), manager.Time.GetUtcNow());
             var handover = PortHandover.Of(state, stored, spec, now);
             if (!handover.IsEmpty)
                 manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
@@ -86,7 +86,7 @@ internal sealed class ServiceNameEndpoints(ApiContext context)
     }
 
     private static Task ShowAsync(HttpContext http, int status, StateSnapshot state, string text) => Respond.JsonAsync(
-        http, status, ServiceNameMapper.Write(state, Find(state, text)), ServiceNameJson.Wire.ServiceNameDto);
+        http, status, ServiceNameMapper.ToDto(state, Find(state, text)), ServiceNameJson.Wire.ServiceNameDto);
 
     private static ServiceNameRecord Find(StateSnapshot state, string text) =>
         Lookups.Find(state, StoredKinds.ServiceNames, text);

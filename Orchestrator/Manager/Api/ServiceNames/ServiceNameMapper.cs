@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Api.ServiceNames;
 /// <summary>Converts service names, the counterpart of Kubernetes Services, to and from DTOs. Pure.</summary>
 internal static class ServiceNameMapper
 {
-    public static ServiceNameSpec Read(StateSnapshot state, ServiceNameSpecDto request)
+    public static ServiceNameSpec FromDto(StateSnapshot state, ServiceNameSpecDto request)
     {
         if (ServiceNameRules.ProblemOf(request) is { } problem)
             throw ApiException.Bad(problem);
@@ -41,7 +41,7 @@ internal static class ServiceNameMapper
         };
     }
 
-    public static ServiceNameDto Write(StateSnapshot state, ServiceNameRecord name)
+    public static ServiceNameDto ToDto(StateSnapshot state, ServiceNameRecord name)
     {
         var network = state.Network(name.Spec.Network)?.Spec;
         var backends = ServiceNameBackends.Of(state, name).ToArray();
@@ -52,7 +52,7 @@ internal static class ServiceNameMapper
             CreatedAt = name.Meta.CreatedAt,
             UpdatedAt = name.Meta.UpdatedAt,
             Namespace = Namespaces.FromStored(name.Namespace),
-            Spec = Write(name.Spec, network?.Name ?? name.Spec.Network.Value),
+            Spec = ToDto(name.Spec, network?.Name ?? name.Spec.Network.Value),
             FullName = ClusterDomain.FullName(name.Spec.DnsName, name.Namespace),
             Addresses = name.Address is not { } address ? []
                 : network is { Ipv6: true } ? [address.Address, address.Address6]
@@ -64,7 +64,7 @@ internal static class ServiceNameMapper
         };
     }
 
-    public static ServiceNameSpecDto Write(ServiceNameSpec spec, string network) => new()
+    public static ServiceNameSpecDto ToDto(ServiceNameSpec spec, string network) => new()
     {
         Name = spec.Name,
         DnsName = spec.DnsName,

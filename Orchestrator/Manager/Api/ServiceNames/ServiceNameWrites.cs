@@ -29,7 +29,7 @@ internal static class ServiceNameWrites
         if (spec.Name != stored.Spec.Name)
             throw ApiException.Bad("Name: a service name cannot be renamed; change DnsName, or create another");
         // Only new features are checked, so that an older node that joins later does not block other changes.
-        if (!ServiceNameNeeds.Of(stored.Spec).HasFlag(ServiceNameNeeds.Of(spec)))
+        if (!ServiceNameRequirements.Of(stored.Spec).HasFlag(ServiceNameRequirements.Of(spec)))
             RequireUpgradedCluster(state, spec);
         return ServiceNameRules.AreSame(Comparable(stored.Spec), Comparable(spec))
             ? []
@@ -37,14 +37,14 @@ internal static class ServiceNameWrites
     }
 
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
-        ServiceNameMapper.Write(spec, spec.Network.Value);
+        ServiceNameMapper.ToDto(spec, spec.Network.Value);
 
     /// <summary>Version 0.2 has no service names, and version 0.3 none for single replicas.</summary>
     public static Node? FindOlderNode(StateSnapshot state, ServiceNameSpec spec)
     {
-        var needs = ServiceNameNeeds.Of(spec);
+        var required = ServiceNameRequirements.Of(spec);
         return state.Nodes.Values.FirstOrDefault(node =>
-            node is { IsDown: false, Description.Networking: not null } && !node.Description.Abilities.HasFlag(needs));
+            node is { IsDown: false, Description.Networking: not null } && !node.Description.Capabilities.HasFlag(required));
     }
 
     private static void RequireUpgradedCluster(StateSnapshot state, ServiceNameSpec spec)
@@ -70,6 +70,6 @@ internal static class ServiceNameWrites
             && !ServiceNameAddresses.TryFind(state, network, name.Id, out address, out subnetGrowth))
             throw ApiException.Bad($"network {network.Spec.Name} ({network.Subnet}) has no address left for a "
                 + $"service name: make the name headless, or {NetworkGrowth.RemedyFor(state, network)}");
-        return [Change.Require(network), put(name with { Address = address }), .. subnetGrowth];
+        return [Change.Precondition(network), put(name with { Address = address }), .. subnetGrowth];
     }
 }

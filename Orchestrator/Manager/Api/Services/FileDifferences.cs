@@ -51,7 +51,7 @@ internal static class FileDifferences
     private static string Text(StateSnapshot state, FileReference item)
     {
         var file = state.Secrets.GetValueOrDefault(item.Id.Value)
-            ?? (TaskFile?)state.Configs.GetValueOrDefault(item.Id.Value);
+            ?? (SecretOrConfig?)state.Configs.GetValueOrDefault(item.Id.Value);
         string[] details =
         [
             file is null ? "since removed" : Version(file),
@@ -63,6 +63,6 @@ internal static class FileDifferences
         return string.Join(", ", details.Where(detail => detail.Length > 0));
     }
 
-    private static string Version(TaskFile file) =>
+    private static string Version(SecretOrConfig file) =>
         string.Create(CultureInfo.InvariantCulture, $"version {file.Number}");
 }

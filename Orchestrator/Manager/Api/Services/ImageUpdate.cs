@@ -13,19 +13,19 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     /// <param name="tag">if empty, the service's current tag is resolved again</param>
     /// <param name="image">instead of a tag, an image of the same repository</param>
     /// <exception cref="ApiException">the update failed; the service is unchanged</exception>
-    public async Task<ServiceHookAnswerDto> RunAsync(ServiceHook hook, string tag, string image, CancellationToken ct)
+    public async Task<ServiceHookAnswerDto> RunAsync(DeployWebhook webhook, string tag, string image, CancellationToken ct)
     {
         while (true)
         {
-            var service = manager.State.Service(hook.ServiceId)
-                ?? throw ApiException.Missing($"the service of deploy webhook {hook.Id} no longer exists");
+            var service = manager.State.Service(webhook.ServiceId)
+                ?? throw ApiException.Missing($"the service of deploy webhook {webhook.Id} no longer exists");
             var before = service.Spec.Template.Container.Image;
             var desired = RequestedImage(service.Spec, tag, image);
             var found = await ResolveAsync(service, desired, isExplicit: tag.Length + image.Length > 0, ct);
             var changed = found.Image != before;
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
-                manager, hook.ServiceId,
-                spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null, $"hook {hook.Id}", ct);
+                manager, webhook.ServiceId,
+                spec => spec.Template.Container.Image == before ? WithImage(spec, found) : null, $"hook {webhook.Id}", ct);
             if (warnings is null)
                 continue; // The image changed concurrently. Resolve again: this digest may be older than the new one.
             return new ServiceHookAnswerDto
@@ -39,7 +39,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private ImageName RequestedImage(ServiceSpec spec, string tag, string image)
     {
         var text = spec.Template.Container.Image;
-        if (!manager.State.Nodes.Values.Any(node => node.Description.RunsImages)
+        if (!manager.State.Nodes.Values.Any(node => node.Description.RunsContainers)
             || !ImageName.TryParse(text, out var current))
             throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
         if (image.Length > 0)

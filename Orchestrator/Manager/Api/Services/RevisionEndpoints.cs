@@ -28,16 +28,16 @@ internal sealed class RevisionEndpoints(ApiContext context)
         routes.MapPost($"{Service}/abort", async http => await Respond.WarningsAsync(
             http, await ServiceWrites.AbortAsync(context.RequireManager(http), Target(http), http.RequestAborted)))
             .Requires(Verb.Update, "service");
-        ReviewEndpoint.Map(routes, context);
+        AdmissionEndpoint.Map(routes, context);
     }
 
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
-        var revisions = RevisionMapper.Write(state, service);
+        var revisions = RevisionMapper.ToDto(state, service);
         if (http.Number("spec", "revision") is { } number && state.Revision(service.Id, number) is { } found)
-            revisions.Single(dto => dto.Number == number).Spec = ServiceSpecMapper.Write(found.Spec);
+            revisions.Single(dto => dto.Number == number).Spec = ServiceSpecMapper.ToDto(found.Spec);
         return Respond.JsonAsync(http, revisions, WireJson.Default.IReadOnlyListRevisionDto);
     }
 
@@ -48,19 +48,19 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var old = Lookups.Service(manager.State, http.RouteText("id"));
         OmittedFields.Restore(body, old.Spec);
         AutoscaleRequests.KeepReplicaCount(body, manager.State, old);
-        var spec = ServiceSpecMapper.Read(body);
+        var spec = ServiceSpecMapper.FromDto(body);
         var (state, next) = ServiceWrites.PlanUpdate(manager, old, spec, http.Flag("deploy"));
         var broken = ReferenceEquals(next, old)
             ? []
             : BrokenReferences.Of(manager.State, [Change.Update(next with { Meta = old.Meta })]);
-        var warnings = PluginReviews.Join(
+        var warnings = PluginAdmission.Join(
             SpecWarnings.Of(spec, manager.State),
             [
-                .. await ReviewEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
+                .. await AdmissionEndpoint.UnlessSkippedAsync(http, manager, [Change.Update(next)]),
                 .. BrokenReferenceWarnings.Of(manager.Caller, broken),
             ]);
         await Respond.JsonAsync(
-            http, RevisionMapper.Write(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
+            http, RevisionMapper.ToDto(state, old, next, warnings), WireJson.Default.ServiceChangeDto);
     }
 
     private async Task RollBackAsync(HttpContext http)

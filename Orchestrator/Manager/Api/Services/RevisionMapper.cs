@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class RevisionMapper
 {
     /// <summary>Oldest first.</summary>
-    public static IReadOnlyList<RevisionDto> Write(StateSnapshot state, Service service)
+    public static IReadOnlyList<RevisionDto> ToDto(StateSnapshot state, Service service)
     {
         var all = state.RevisionsOf(service.Id).ToArray();
         var running = state.TasksOf(service.Id).Values.Where(task => task.Status.State == TaskState.Running)
@@ -37,7 +37,7 @@ internal static class RevisionMapper
     }
 
     /// <param name="state">contains <paramref name="next"/> and the unchanged tasks</param>
-    public static ServiceChangeDto Write(
+    public static ServiceChangeDto ToDto(
         StateSnapshot state, Service old, Service next, IReadOnlyList<string>? warnings)
     {
         var upToDate = new UpToDate(state, next);

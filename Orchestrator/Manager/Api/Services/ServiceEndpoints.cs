@@ -39,7 +39,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         [
             .. ServiceList.Find(state, http).Select(service =>
             {
-                var dto = ServiceMapper.Write(state, service, defaults, now);
+                var dto = ServiceMapper.ToDto(state, service, defaults, now);
                 dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
                 return dto;
             }),
@@ -52,14 +52,14 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var service = Lookups.Service(state, http.RouteText("id"));
-        var dto = ServiceMapper.Write(state, service, http.Flag("insertDefaults"), now);
+        var dto = ServiceMapper.ToDto(state, service, http.Flag("insertDefaults"), now);
         return Respond.JsonAsync(http, dto, WireJson.Default.ServiceDto);
     }
 
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var spec = ServiceSpecMapper.Read(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
+        var spec = ServiceSpecMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var before = manager.State;
         var references = new StackReferences(manager, stored: null);
         spec = references.Resolve(spec);
@@ -72,7 +72,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         await Respond.JsonAsync(http, StatusCodes.Status201Created,
             new ServiceCreateResponseDto
             {
-                Id = id.Value, Warnings = PluginReviews.Join(SpecWarnings.Of(spec, before), warnings),
+                Id = id.Value, Warnings = PluginAdmission.Join(SpecWarnings.Of(spec, before), warnings),
             },
             WireJson.Default.ServiceCreateResponseDto);
     }
@@ -87,7 +87,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var before = manager.State;
         var stored = Lookups.Service(before, target.Name);
         var warnings = http.Argument("rollback") == "previous"
-            ? PluginReviews.Join(
+            ? PluginAdmission.Join(
                 null, await ServiceWrites.RollBackAsync(manager, target, number: null, http.RequestAborted))
             : await UpdateSpecAsync(http, manager, target, body, before, stored);
         await Respond.JsonAsync(
@@ -103,7 +103,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
         OmittedFields.Restore(body, stored.Spec); // Docker's clients omit the fields that they do not know
         AutoscaleRequests.KeepReplicaCount(body, before, stored);
         var references = new StackReferences(manager, stored.Spec);
-        var spec = references.Resolve(ServiceSpecMapper.Read(body));
+        var spec = references.Resolve(ServiceSpecMapper.FromDto(body));
         var warnings = new List<string>(await ServiceWrites.UpdateAsync(
             manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, http.Flag("deploy")));
         warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
@@ -112,7 +112,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
             warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
         warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
         warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
-        return PluginReviews.Join(SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
+        return PluginAdmission.Join(SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
     }
 
     private async Task RemoveAsync(HttpContext http)

@@ -13,16 +13,16 @@ namespace Orchestrator.Manager.Api.Services;
 internal static class ServiceMapper
 {
     /// <param name="insertDefaults">for display only: see <see cref="SpecDefaults"/></param>
-    public static ServiceDto Write(
+    public static ServiceDto ToDto(
         StateSnapshot state, Service service, bool insertDefaults, DateTimeOffset now) => new()
     {
         Id = service.Id.Value,
         Version = Meta.Version(service.Meta),
         CreatedAt = service.Meta.CreatedAt,
         UpdatedAt = service.Meta.UpdatedAt,
-        Spec = ServiceSpecMapper.Write(
+        Spec = ServiceSpecMapper.ToDto(
             insertDefaults ? SpecDefaults.Insert(state.ScaledSpecOf(service)) : state.ScaledSpecOf(service)),
-        PreviousSpec = Revisions.PreviousSpec(state, service) is { } before ? ServiceSpecMapper.Write(before) : null,
+        PreviousSpec = Revisions.PreviousSpec(state, service) is { } before ? ServiceSpecMapper.ToDto(before) : null,
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,
@@ -37,9 +37,9 @@ internal static class ServiceMapper
         {
             if (task.Run != (service.Job?.LastRun ?? 0) || task.Desired > TaskState.Complete)
                 continue;
-            if (!NodeFitness.IsNodeLost(state, task) && task.Status.State != TaskState.Complete)
+            if (!NodeEviction.IsNodeLost(state, task) && task.Status.State != TaskState.Complete)
                 desired.Add(task.SlotKey);
-            if (task.Status.CurrentState == TaskState.Running && !NodeFitness.IsNodeLost(state, task))
+            if (task.Status.CurrentState == TaskState.Running && !NodeEviction.IsNodeLost(state, task))
                 running.Add(task.SlotKey);
             completed += task.Status.State == TaskState.Complete ? 1UL : 0;
         }

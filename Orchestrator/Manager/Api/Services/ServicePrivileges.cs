@@ -32,10 +32,10 @@ internal static class ServicePrivileges
                 case { Kind: ChangeKind.Delete, Table: Table.Services }:
                     RequireControl(manager, state, state.Services[change.Key]);
                     break;
-                case { Value: ServiceHook hook, BasedOn: 0 }: // BasedOn is 0 for a creation
-                    RequireControl(manager, state, state.Service(hook.ServiceId)!, withFinishedTasks: true);
+                case { Value: DeployWebhook webhook, BaseVersion: 0 }: // BasedOn is 0 for a creation
+                    RequireControl(manager, state, state.Service(webhook.ServiceId)!, withFinishedTasks: true);
                     break;
-                case { Value: SwarmNetwork network, BasedOn: 0 } when HostPermissions.Of(network.Spec) is { } need:
+                case { Value: SwarmNetwork network, BaseVersion: 0 } when HostPermissions.Of(network.Spec) is { } need:
                     manager.Require(need.Permission, $"it is needed to create {need.Setting}");
                     break;
             }
@@ -59,7 +59,7 @@ internal static class ServicePrivileges
         // The task may have ended, or may outlive its service.
         var owner = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         RequireControl(manager, state, owner);
-        Require(manager.Caller, owner.Spec, ServiceReach.HostAccessOnNode(state, task), $"service {owner.Spec.Name}");
+        Require(manager.Caller, owner.Spec, TransitiveAccess.HostAccessOnNode(state, task), $"service {owner.Spec.Name}");
         if (state.Service(task.ServiceId) is { } service)
             RequireControl(manager, state, service);
     }
@@ -124,7 +124,7 @@ internal static class ServicePrivileges
         if (ServiceOptions.ServiceAccount.Of(next.Spec) is not { Length: > 0 } name)
             return null;
         if (state.AccountOf(next.Spec) is { } account)
-            return Change.Require(account);
+            return Change.Precondition(account);
         if (old is null || ServiceOptions.ServiceAccount.Of(old.Spec) != name)
             throw ApiException.Bad($"label {ServiceOptions.ServiceAccount.Label}: service account {name} does not "
                 + $"exist: create it with swarmnet service-account create{Namespaces.Flag(next.Namespace)}");
@@ -134,7 +134,7 @@ internal static class ServicePrivileges
     /// <summary>Fast path: most new services need no permission and share nothing.</summary>
     private static bool IsUnprivileged(StateSnapshot state, Service created, int? apiPort) =>
         ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
-        && !state.Claims.StartingWith(Claim.OnSharedService(created.Namespace, created.Spec.Name)).Any()
+        && !state.IndexEntries.StartingWith(IndexKey.OnSharedService(created.Namespace, created.Spec.Name)).Any()
         && !HostPermissions.Of(created.Spec, state, apiPort).Any();
 
     /// <summary>Whether the write adds a source, or keeps one on a service that had no restrictions before. A
@@ -146,7 +146,7 @@ internal static class ServicePrivileges
         ImmutableArray.CreateRange(changes, change => change.Value switch
         {
             Service service when service.Id == id => change with { Value = service with { Spec = spec } },
-            ServiceRevision revision when revision.ServiceId == id && change.BasedOn == 0 =>
+            ServiceRevision revision when revision.ServiceId == id && change.BaseVersion == 0 =>
                 change with { Value = revision with { Spec = spec } },
             _ => change,
         });
@@ -159,13 +159,13 @@ internal static class ServicePrivileges
         var caller = manager.Caller;
         if (caller.Has(SkipChecks))
             return;
-        var group = ServiceReach.TransitiveClosure(service, linked =>
-            ServiceReach.SharedServicesOf(state, linked).Concat(ServiceReach.DependentServicesOf(state, linked)));
+        var group = TransitiveAccess.TransitiveClosure(service, linked =>
+            TransitiveAccess.SharedServicesOf(state, linked).Concat(TransitiveAccess.DependentServicesOf(state, linked)));
         foreach (var linked in group)
         {
             var subject = $"service {linked.Spec.Name}"
                 + (linked.Id == service.Id ? "" : $", which shares a network or volumes with {service.Spec.Name},");
-            foreach (var spec in ServiceReach.SpecsInUse(state, linked))
+            foreach (var spec in TransitiveAccess.SpecsInUse(state, linked))
             {
                 var owner = ReferenceEquals(spec, linked.Spec) ? subject : $"an older revision of {subject}";
                 Require(caller, spec, HostPermissions.Of(spec, state, manager.TlsPort), owner);
@@ -176,7 +176,7 @@ internal static class ServicePrivileges
 
             foreach (var task in state.TasksOf(linked.Id).Values)
                 if (withFinishedTasks || !task.Status.State.IsTerminal())
-                    Require(caller, linked.Spec, ServiceReach.HostAccessOnNode(state, task), subject);
+                    Require(caller, linked.Spec, TransitiveAccess.HostAccessOnNode(state, task), subject);
         }
     }
 
@@ -194,8 +194,8 @@ internal static class ServicePrivileges
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
-            from linked in ServiceReach.TransitiveClosure(
-                service, dependent => ServiceReach.SharedServicesOf(state, dependent))
+            from linked in TransitiveAccess.TransitiveClosure(
+                service, dependent => TransitiveAccess.SharedServicesOf(state, dependent))
             from access in HostPermissions.Of(linked.Spec, state, apiPort).Select(need => need.Kind)
                 .Append(state.AccountOf(linked.Spec)?.Id ?? "")
             where access.Length > 0
@@ -205,10 +205,10 @@ internal static class ServicePrivileges
     /// <summary>Rejects untrusted dependents, which would inherit the service's new access without any check.</summary>
     private static void RequireTrustedDependents(Caller caller, StateSnapshot state, Service service)
     {
-        var group = ServiceReach.TransitiveClosure(service, source => ServiceReach.DependentServicesOf(state, source));
+        var group = TransitiveAccess.TransitiveClosure(service, source => TransitiveAccess.DependentServicesOf(state, source));
         // A restricted dependent is trusted only if the caller wrote all its revisions.
         foreach (var dependent in group.Skip(1))
-            if (ServiceReach.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
+            if (TransitiveAccess.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
                 && (ulong)state.RevisionsOf(dependent.Id).Count(stored => stored.Author == caller.Name)
                     != dependent.Revision)
                 throw ApiException.Conflict($"service {dependent.Spec.Name} shares the network or volumes of "

@@ -40,9 +40,9 @@ internal static class ServiceWrites
         var transaction = Transaction.Of([.. CreateChanges(manager.State, service)]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
         PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent);
-        var state = StateStore.After(manager.State, transaction, out var refusal);
-        Invariant.Require(refusal is null,
-            $"a new service was unexpectedly rejected: {refusal?.Kind} {refusal?.Subject}");
+        var state = StateStore.After(manager.State, transaction, out var rejection);
+        Invariant.Require(rejection is null,
+            $"a new service was unexpectedly rejected: {rejection?.Kind} {rejection?.Subject}");
         return (PlacementPlan.Of(state!, state!.Service(service.Id)!, manager.Time.GetUtcNow(), usage),
             transaction.Changes);
     }
@@ -103,12 +103,12 @@ internal static class ServiceWrites
     {
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        service = PullCredentials.WithLegacyLoginCopy(state, service);
+        service = PullCredentials.WithLegacyAuthCopy(state, service);
         if (!ServiceAllocator.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
             throw AllocationError(state, service, problem);
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
             throw ApiException.Bad(certificate);
-        extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Require), .. growth];
+        extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Precondition), .. growth];
         return connected;
     }
 
@@ -191,8 +191,8 @@ internal static class ServiceWrites
         Change[] changes = [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra];
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
-        var next = StateStore.After(state, Transaction.Of([.. changes]), out var refusal)
-            ?? throw ApiException.Unavailable($"{refusal?.Subject} was modified concurrently: try again");
+        var next = StateStore.After(state, Transaction.Of([.. changes]), out var rejection)
+            ?? throw ApiException.Unavailable($"{rejection?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);
     }
 
@@ -209,7 +209,7 @@ internal static class ServiceWrites
                 ? StoredRevision(state, old, given).Spec
                 : Revisions.PreviousSpec(state, old)
                     ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
-            settingWarnings = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
+            settingWarnings = [.. ExposureWarnings.Of(before, state), .. MultiWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.RegistryAuthFor(before, old) };
         }, UpdateState.RollbackStarted, Revisions.RollbackRequested, isDeployment: false, ct);
         return [.. settingWarnings, .. warnings];
@@ -226,7 +226,7 @@ internal static class ServiceWrites
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
             RequireFormat(manager, spec);
-            settingWarnings = [.. ExposureWarnings.Of(spec, state), .. TwoWriterWarnings.Of(spec)];
+            settingWarnings = [.. ExposureWarnings.Of(spec, state), .. MultiWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
                     state, new() { Id = id, Meta = ObjectMeta.New(now), Spec = spec, RegistryAuth = recordedAuth });

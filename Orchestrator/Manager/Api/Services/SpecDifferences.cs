@@ -33,7 +33,7 @@ internal static class SpecDifferences
 
     private static JsonNode? TreeOf(ServiceSpec spec)
     {
-        var dto = ServiceSpecMapper.Write(SpecDefaults.Insert(ServiceFiles.WithoutReferences(spec)));
+        var dto = ServiceSpecMapper.ToDto(SpecDefaults.Insert(ServiceFiles.WithoutReferences(spec)));
         dto.TaskTemplate!.Pod = null;
         var tree = JsonSerializer.SerializeToNode(dto, WireJson.Default.ServiceSpecDto)!;
         // Kilobytes of base64 would hide the other changes.

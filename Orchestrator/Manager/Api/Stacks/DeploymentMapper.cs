@@ -14,7 +14,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 internal static class DeploymentMapper
 {
     /// <param name="revision">must have a deployment</param>
-    public static DeploymentStatusDto Write(ReconcileContext context, StackRevision revision)
+    public static DeploymentStatusDto ToDto(ReconcileContext context, StackRevision revision)
     {
         var deployment = revision.Deployment!;
         return deployment.State switch
@@ -52,7 +52,7 @@ internal static class DeploymentMapper
                    Service = service.Spec.Name,
                    Name = service.Spec.Labels.GetValueOrDefault(StackLabels.Image, ""),
                    Image = image,
-                   Platforms = ServiceSpecMapper.Write(service.Spec).TaskTemplate?.Placement?.Platforms,
+                   Platforms = ServiceSpecMapper.ToDto(service.Spec).TaskTemplate?.Placement?.Platforms,
                    Built = built.Contains(image) || PrivateImages.OwnerOf(image) is not null,
                    Revision = current is null || current == image ? null : lastSucceeded?.Number,
                },

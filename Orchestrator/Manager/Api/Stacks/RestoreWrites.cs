@@ -46,7 +46,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             case StackChangeDto.BackupPolicy:
                 manager.Require(new(Verb.Update, BackupEndpoints.Kind), $"it is needed to restore {kind} {name}");
                 var recorded = Find(revision.BackupPolicies, item => item.Volume == name);
-                var dto = BackupMapper.Write(
+                var dto = BackupMapper.ToDto(
                     new RollbackTarget(manager.State, revision).Resolve(recorded), revision.Stack);
                 return await manager.CommitAsync(
                     state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
@@ -88,7 +88,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         var (current, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
         RequireToWrite(StackChangeDto.ServiceName, recorded.Name, current);
         var spec = new RollbackTarget(state, revision).Resolve(recorded);
-        spec = ServiceNameMapper.Read(state, ServiceNameMapper.Write(spec, spec.Network.Value)); // validates the spec
+        spec = ServiceNameMapper.FromDto(state, ServiceNameMapper.ToDto(spec, spec.Network.Value)); // validates the spec
         if (current is not null)
         {
             var handover = PortHandover.Of(state, current, spec, now);
@@ -119,9 +119,9 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             return FileVersionWrites.AddAsync(manager, kind, current.Key, Restored, [.. deferred], ct);
         }
         var created = kind.New(FileId.From(manager.Ids.Next()), file.Name);
-        return TaskFileWrites.CreateAsync(manager, kind, Restored(created), ct);
+        return SecretOrConfigWrites.CreateAsync(manager, kind, Restored(created), ct);
 
-        TaskFile Restored(TaskFile version) => version with
+        SecretOrConfig Restored(SecretOrConfig version) => version with
         {
             Data = content.Data, IsTemplate = content.IsTemplate, Driver = content.Driver, Labels = file.Labels,
         };

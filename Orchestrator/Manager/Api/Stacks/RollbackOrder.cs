@@ -19,7 +19,7 @@ internal static class RollbackOrder
     /// <exception cref="ApiException">lists all refused changes</exception>
     public static async Task<StackRollbackDto> PlanAsync(
         ManagerContext manager, StackRevision revision, CancellationToken ct) =>
-        (await OrderAsync(manager, new ScratchCluster(manager), revision, [], ct)).Plan;
+        (await OrderAsync(manager, new DryRunCluster(manager), revision, [], ct)).Plan;
 
     /// <summary>Stores the rollback as a deployment.</summary>
     /// <param name="find">finds the revision to roll back to, in the state of the stack's namespace</param>
@@ -30,9 +30,9 @@ internal static class RollbackOrder
         for (var attempt = 0; attempt < Proposals.DefaultAttempts; attempt++)
         {
             var commit = new DeploymentCommit(manager, stack, [manager.Namespace]);
-            var target = find(commit.Scratch.Manager.State);
+            var target = find(commit.DryRun.Manager.State);
             var warnings = new Dictionary<int, IReadOnlyList<string>>();
-            var (plan, changes, writes, search) = await OrderAsync(manager, commit.Scratch, target, warnings, ct);
+            var (plan, changes, writes, search) = await OrderAsync(manager, commit.DryRun, target, warnings, ct);
             var revision = new StackRevision { Stack = stack, RollbackTo = target.Number };
             var services = plan.Services.ToLookup(_ => manager.Namespace);
             if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
@@ -61,21 +61,21 @@ internal static class RollbackOrder
     /// <summary>Orders the changes so that a copy of the state (the scratch cluster) accepts them all.</summary>
     /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<OrderedPlan> OrderAsync(
-        ManagerContext manager, ScratchCluster scratch, StackRevision revision,
+        ManagerContext manager, DryRunCluster cluster, StackRevision revision,
         Dictionary<int, IReadOnlyList<string>> warnings, CancellationToken ct)
     {
-        var state = scratch.Manager.State;
+        var state = cluster.Manager.State;
         var plan = new RollbackPlan(state, revision).Build();
         var specs = revision.Services.ToDictionary(service => service.Spec.Name, service => service.Spec);
         var early = EarlyRemovals(state, plan, specs);
         var changes = plan.Changes.OrderByDescending(early.Contains).ToList();
         var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
-        var search = new WriteOrder(scratch, writes) { MayTakeOverRoutes = scratch.Manager.IsSubmission };
+        var search = new WriteOrder(cluster, writes) { MayTakeOverRoutes = cluster.Manager.IsSubmission };
         if (await search.FindAsync(ct) is { } order)
             return new(plan with { Changes = [.. order.Select(index => changes[index])] }, changes, writes, search);
 
-        throw Refuse(manager, revision, changes, search);
+        throw Reject(manager, revision, changes, search);
 
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
@@ -115,13 +115,13 @@ internal static class RollbackOrder
             .SelectMany(key => indexes[key]).Where(other => other < index),
     ];
 
-    private static ApiException Refuse(
+    private static ApiException Reject(
         ManagerContext manager, StackRevision revision, List<StackChangeDto> changes, WriteOrder search)
     {
-        var first = search.Refusals.Values.First();
+        var first = search.Rejections.Values.First();
         if (first.Status == StatusCodes.Status403Forbidden)
             manager.Audit?.Deny($"{revision.Stack} (stack)");
-        var reasons = search.Refusals.Select(refusal => $"\n  {changes[refusal.Key].Name}: {refusal.Value.Message}");
+        var reasons = search.Rejections.Select(rejection => $"\n  {changes[rejection.Key].Name}: {rejection.Value.Message}");
         return new ApiException(
             first.Status,
             $"the rollback to revision {revision.Number} is refused, so nothing was changed:{string.Concat(reasons)}",

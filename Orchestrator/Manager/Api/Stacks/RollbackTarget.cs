@@ -48,13 +48,13 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             && !ServiceOptions.Schedule.IsSet(recorded);
     }
 
-    public TaskFile? CurrentVersionOf(RecordedFile file) => Named(file.Name, file.IsSecret);
+    public SecretOrConfig? CurrentVersionOf(RecordedFile file) => Named(file.Name, file.IsSecret);
 
     /// <returns>the recorded version; null if a user has removed it</returns>
-    public TaskFile? RecordedVersionOf(RecordedFile file) =>
+    public SecretOrConfig? RecordedVersionOf(RecordedFile file) =>
         FileVersions.Find(state, file.Id) ?? StackRetention.FindRetained(state, revision.Stack, file.Id)?.File;
 
-    public static bool HaveSameContent(TaskFile one, TaskFile other) => one.IsTemplate == other.IsTemplate
+    public static bool HaveSameContent(SecretOrConfig one, SecretOrConfig other) => one.IsTemplate == other.IsTemplate
         && one.Data.Span.SequenceEqual(other.Data.Span)
         && Canonical.Same(one.Driver ?? new DriverConfig(), other.Driver ?? new DriverConfig());
 
@@ -139,7 +139,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             : Named(reference.Name, isSecret)?.Id ?? reference.Id;
     }
 
-    private TaskFile? Named(string name, bool isSecret) => isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
+    private SecretOrConfig? Named(string name, bool isSecret) => isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
 
     /// <summary>Keeps the current credentials of the same repository, since earlier ones may be revoked.</summary>
     public RecordedBackupPolicy Resolve(RecordedBackupPolicy policy)

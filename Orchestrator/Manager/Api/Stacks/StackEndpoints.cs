@@ -40,7 +40,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var (manager, stack) = ResolveStack(http);
         var state = WithSyncedHistory(manager, stack);
         return Respond.JsonAsync(
-            http, StackRevisionMapper.Write(state, HistoryOf(state, stack)),
+            http, StackRevisionMapper.ToDto(state, HistoryOf(state, stack)),
             StackHistoryJson.Wire.IReadOnlyListStackRevisionDto);
     }
 
@@ -53,7 +53,7 @@ internal sealed class StackEndpoints(ApiContext context)
             .FirstOrDefault(item => item.Number == number && item.Deployment is not null)
             ?? throw ApiException.Missing($"stack {stack} has no deployment {number}");
         return Respond.JsonAsync(
-            http, DeploymentMapper.Write(reconcile, revision), DeploymentJson.Wire.DeploymentStatusDto);
+            http, DeploymentMapper.ToDto(reconcile, revision), DeploymentJson.Wire.DeploymentStatusDto);
     }
 
     private Task ListImagesAsync(HttpContext http)
@@ -104,7 +104,7 @@ internal sealed class StackEndpoints(ApiContext context)
         // The stack's present state is recorded first, before the client changes it.
         if (begins && manager.State.Format >= Formats.Version05)
             await manager.CommitAsync(
-                state => new StackRevisions(state, stack).Open is null
+                state => new StackRevisions(state, stack).Unfinished is null
                     ? DeploymentLifecycle.SyncHistory(ContextOf(manager, state), stack)
                     : [],
                 http.RequestAborted);
@@ -142,7 +142,7 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
-        AgentAbilities requested;
+        AgentCapabilities requested;
         try
         {
             requested = HostAccessSetting.Parse(http.Argument("requested"));
@@ -188,7 +188,7 @@ internal sealed class StackEndpoints(ApiContext context)
         var hint = $"see swarmnet stack history {stack}";
         number ??= history.DefaultRollbackTarget
             ?? throw ApiException.Bad($"stack {stack} has no earlier successful revision: {hint}");
-        return history.All.FirstOrDefault(revision => revision.Number == number && !revision.IsOpen)
+        return history.All.FirstOrDefault(revision => revision.Number == number && !revision.IsUnfinished)
             ?? throw ApiException.Missing($"stack {stack} has no stored revision {number}: {hint}");
     }
 }

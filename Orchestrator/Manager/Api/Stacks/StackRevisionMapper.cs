@@ -12,7 +12,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 internal static class StackRevisionMapper
 {
     /// <summary>Oldest first.</summary>
-    public static IReadOnlyList<StackRevisionDto> Write(StateSnapshot state, StackRevisions history) =>
+    public static IReadOnlyList<StackRevisionDto> ToDto(StateSnapshot state, StackRevisions history) =>
     [
         .. history.All.Select((revision, index) => new StackRevisionDto
         {
@@ -21,7 +21,7 @@ internal static class StackRevisionMapper
             Current = index == history.All.Count - 1,
             Status = revision switch
             {
-                { IsOpen: true } => "unfinished",
+                { IsUnfinished: true } => "unfinished",
                 _ when history.HasFailed(revision) => "failed",
                 { HasSucceeded: false, Deployment.State: DeploymentState.Superseded } => "superseded",
                 { IsExternal: true } => "external",
@@ -32,7 +32,7 @@ internal static class StackRevisionMapper
             RollbackTo = revision.RollbackTo,
             Changes = Between(
                 state, index == 0 ? new() { Stack = revision.Stack } : history.All[index - 1],
-                revision.IsOpen ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision),
+                revision.IsUnfinished ? new StackObjects(state, revision.Stack).RecordIn(revision) : revision),
         }),
     ];
 

@@ -25,7 +25,7 @@ internal sealed class FailureEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var services = http.Argument("services").Split(',').Select(state.ResolveService).OfType<Service>();
-        var tasks = FailureCauses.Of(state, services, context.Time.GetUtcNow()).Select(task => Write(state, task));
+        var tasks = FailureCauses.Of(state, services, context.Time.GetUtcNow()).Select(task => ToDto(state, task));
         return Respond.JsonAsync(http, new FailuresDto { Tasks = [.. tasks] }, FailureJson.Wire.FailuresDto);
     }
 
@@ -37,12 +37,12 @@ internal sealed class FailureEndpoints(ApiContext context)
         await Respond.JsonAsync(http, output, FailureJson.Wire.LastOutputDto);
     }
 
-    private static TaskFailureDto Write(StateSnapshot state, ServiceTask task) => new()
+    private static TaskFailureDto ToDto(StateSnapshot state, ServiceTask task) => new()
     {
         TaskId = task.Id.Value,
         Service = state.SpecOf(task).Name,
         Name = state.NameOf(task),
-        Node = task.NodeId is { } id && state.Node(id) is { } node ? RefusalDetails.NameOf(node) : null,
+        Node = task.NodeId is { } id && state.Node(id) is { } node ? RejectionDetails.NameOf(node) : null,
         Err = task.Status.State == TaskState.Complete
             ? "exited with code 0, but the restart policy expects it to keep running: keep the program in the "
                 + "foreground, or run it once with \"restart: on-failure\" in Compose or --restart-condition on-failure"

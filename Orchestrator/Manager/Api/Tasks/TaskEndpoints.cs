@@ -22,11 +22,11 @@ internal sealed class TaskEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var state = ListsAllNamespaces(http, manager.Caller) ? manager.State.Unscoped : manager.State;
+        var state = ListsAllNamespaces(http, manager.Caller) ? manager.State.AllNamespaces : manager.State;
         var mapper = new TaskMapper(state);
         IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(task =>
         {
-            var (dto, spec) = (mapper.Write(task), state.SpecOf(task));
+            var (dto, spec) = (mapper.ToDto(task), state.SpecOf(task));
             if (spec.Namespace != manager.Namespace)
                 dto.Labels = StringMap.Empty.AddRange(dto.Labels ?? StringMap.Empty)
                     .Add(LabelNames.Service, Namespaces.Qualify(spec.Namespace, spec.Name));
@@ -50,7 +50,7 @@ internal sealed class TaskEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         var task = Lookups.Task(state, http.RouteText("id"));
-        return Respond.JsonAsync(http, new TaskMapper(state).Write(task), WireJson.Default.TaskDto);
+        return Respond.JsonAsync(http, new TaskMapper(state).ToDto(task), WireJson.Default.TaskDto);
     }
 
     private Task ReplaceAsync(HttpContext http) => TaskWrites.ReplaceAsync(

@@ -19,12 +19,12 @@ internal sealed class TaskMapper(StateSnapshot state)
 {
     private readonly Dictionary<(ServiceId, ulong), TaskSpecDto> _templates = [];
     private readonly Dictionary<NetworkId, StoredNetworkDto> _networks = [];
-    private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _successors = [];
+    private readonly Dictionary<ServiceId, ILookup<TaskId, ServiceTask>> _replacements = [];
     private readonly Dictionary<ServiceId, WriterGate> _writers = []; // finds earlier tasks that write the same mount
     private readonly Dictionary<ServiceId, TaskId?> _primaries = [];
     private readonly BlockedStops _blocked = new(state);
 
-    public TaskDto Write(ServiceTask task) => new()
+    public TaskDto ToDto(ServiceTask task) => new()
     {
         Id = task.Id.Value,
         Version = Meta.Version(task.Meta),
@@ -39,7 +39,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         Status = Status(task, _blocked.ReasonOf(task)),
         DesiredState = Restarts.DesiredOf(state, task).Name(),
         NetworksAttachments = Wire.ListOrNull([.. Networks(task)], network => network),
-        GenericResources = Wire.ListOrNull(task.Grant?.Generic ?? [], ResourceMapper.Generic),
+        GenericResources = Wire.ListOrNull(task.Allocation?.Generic ?? [], ResourceMapper.Generic),
     };
 
     /// <summary>The name that filters match: <c>service.slot.taskid</c>, with the node ID in place of slot 0.</summary>
@@ -158,10 +158,10 @@ internal sealed class TaskMapper(StateSnapshot state)
     {
         if (task.Desired <= TaskState.Complete || SpecReferences.FilesOf(state.SpecOf(task)).IsEmpty)
             return null;
-        if (!_successors.TryGetValue(task.ServiceId, out var successors))
-            _successors[task.ServiceId] = successors = state.TasksOf(task.ServiceId).Values
+        if (!_replacements.TryGetValue(task.ServiceId, out var replacements))
+            _replacements[task.ServiceId] = replacements = state.TasksOf(task.ServiceId).Values
                 .Where(other => other.Restart is not null).ToLookup(other => other.Restart!.Replaces);
-        return successors[task.Id].FirstOrDefault() is { } next && next.Revision != task.Revision
+        return replacements[task.Id].FirstOrDefault() is { } next && next.Revision != task.Revision
             ? Wire.OrNull(FileDifferences.Versions(state, state.SpecOf(task), state.SpecOf(next)))
             : null;
     }
@@ -198,7 +198,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     {
         var key = (task.ServiceId, task.Revision);
         if (!_templates.TryGetValue(key, out var template))
-            _templates[key] = template = TaskTemplateMapper.Write(state.SpecOf(task).Template);
+            _templates[key] = template = TaskTemplateMapper.ToDto(state.SpecOf(task).Template);
         return template;
     }
 }

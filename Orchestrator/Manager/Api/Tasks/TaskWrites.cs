@@ -19,8 +19,8 @@ internal static class TaskWrites
                 throw ApiException.Conflict($"task {state.NameOf(task)} has ended, and is not restarted");
             if (task.Desired > TaskState.Complete)
                 return [];
-            var gate = new AvailabilityGate(state, manager.Time.GetUtcNow());
-            var permit = StopPermit.Request(gate, [task], StopCause.Deletion, out var waiting)
+            var budgets = new DisruptionCheck(state, manager.Time.GetUtcNow());
+            var permit = StopPermit.Request(budgets, [task], StopCause.Deletion, out var waiting)
                 ?? throw ApiException.Conflict(
                     $"{waiting}, and stopping task {state.NameOf(task)} could leave partial data: wait, or cancel the "
                     + "restore with swarmnet volume backup --cancel", ErrorCodes.InUse);

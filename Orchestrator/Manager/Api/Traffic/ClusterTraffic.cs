@@ -33,7 +33,7 @@ internal sealed class ClusterTraffic
     }
 
     /// <param name="state">the caller's view: other services are omitted, or appear as anonymous callers</param>
-    public TrafficDto Write(StateSnapshot state)
+    public TrafficDto ToDto(StateSnapshot state)
     {
         var edges = _edges.ToLookup(edge => edge.Key.Service);
         var ejected = _ejected.Select(state.Task).OfType<ServiceTask>().ToLookup(task => task.ServiceId, state.NameOf);
@@ -47,13 +47,13 @@ internal sealed class ClusterTraffic
                     {
                         Id = service.Id.Value,
                         Name = service.Spec.Name,
-                        Rates = RateSum.Write([.. edges[service.Id].Select(edge => edge.Value)]),
+                        Rates = RateSum.ToDto([.. edges[service.Id].Select(edge => edge.Value)]),
                         Callers =
                         [
                             .. edges[service.Id].GroupBy(edge => CallerOf(state, edge.Key.Caller), edge => edge.Value)
                                 .Select(caller => new CallerTrafficDto
                                 {
-                                    Kind = caller.Key.Kind, Name = caller.Key.Name, Rates = RateSum.Write([.. caller]),
+                                    Kind = caller.Key.Kind, Name = caller.Key.Name, Rates = RateSum.ToDto([.. caller]),
                                 })
                                 .OrderBy(caller => $"{caller.Kind} {caller.Name}", StringComparer.Ordinal),
                         ],
@@ -80,7 +80,7 @@ internal sealed class ClusterTraffic
         private double _retries;
         private double _limited;
 
-        public static RequestRatesDto Write(RateSum[] sums)
+        public static RequestRatesDto ToDto(RateSum[] sums)
         {
             double[] buckets =
                 [.. Enumerable.Range(0, RequestCounters.Bounds.Length + 1).Select(i => Of(sum => sum._buckets[i]))];

@@ -28,7 +28,7 @@ internal sealed class TrafficEndpoints(ApiContext context)
         var traffic = manager.State.Services.Values.Any(ClusterTraffic.UsesProxy)
             ? await context.Traffic.ReadAsync(manager, http.RequestAborted)
             : new ClusterTraffic();
-        await Respond.JsonAsync(http, traffic.Write(manager.State), TrafficJson.Wire.TrafficDto);
+        await Respond.JsonAsync(http, traffic.ToDto(manager.State), TrafficJson.Wire.TrafficDto);
     }
 
     private Task StreamAsync(HttpContext http) => context.WhileManagerAsync(http, async (manager, ct) =>

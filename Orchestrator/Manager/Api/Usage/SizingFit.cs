@@ -10,14 +10,14 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
     private readonly Node[] _nodes =
     [
         .. state.Nodes.Values.Where(node => node is { IsReady: true, Spec.Availability: Availability.Active }
-            && PlacementFit.RejectionOf(node, service.Spec) is null),
+            && NodeEligibility.RejectionOf(node, service.Spec) is null),
     ];
 
     /// <summary>The CPU capacity of the smallest node, in nanocores.</summary>
     public long MaxCpuLimit => _nodes.Select(node => node.Description.Resources.NanoCpus).DefaultIfEmpty().Min();
 
     /// <returns>null if the proposal can be applied</returns>
-    public string? ObstacleTo(TaskSizing proposed)
+    public string? BlockerFor(TaskSizing proposed)
     {
         var template = service.Spec.Template;
         if (TaskSizing.HasSidecars(template))
@@ -36,7 +36,7 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
         var current = state.TasksOf(service.Id).Values.Where(TaskTable.OccupiesNode).ToLookup(
             task => task.NodeId!.Value, task => state.SpecOf(task).Template.TotalReservations() ?? new());
         long[] perNode = [.. _nodes.Select(node => TasksFitting(node, current[node.Id], next))];
-        var (fitting, desired) = service.Spec.Mode.IsPerNode
+        var (fitting, desired) = service.Spec.Mode.IsGlobal
             ? (perNode.LongCount(tasks => tasks > 0), _nodes.Length)
             : (perNode.Sum(), long.CreateSaturating(state.ScaledSpecOf(service).Mode.Concurrency));
         if (fitting == 0)
@@ -50,7 +50,7 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
     private long TasksFitting(Node node, IEnumerable<NodeResources> replaced, NodeResources task)
     {
         var capacity = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
-        var used = state.UsageOf(node.Id);
+        var used = state.AllocatedOn(node.Id);
         var (cpu, memory) = (capacity.NanoCpus - used.NanoCpus, capacity.MemoryBytes - used.MemoryBytes);
         foreach (var reserved in replaced)
             (cpu, memory) = (cpu + reserved.NanoCpus, memory + reserved.MemoryBytes);

@@ -19,6 +19,6 @@ internal sealed class UsageEndpoint(ApiContext context)
         var state = manager.State;
         ServiceTask[] running = [.. state.Tasks.Values.Where(task => task.Status.State == TaskState.Running)];
         var readings = await manager.Stats.ReadAsync(running, http.RequestAborted);
-        await Respond.JsonAsync(http, UsageMapper.Write(state, running, readings), WireJson.Default.UsageDto);
+        await Respond.JsonAsync(http, UsageMapper.ToDto(state, running, readings), WireJson.Default.UsageDto);
     }
 }

@@ -30,9 +30,9 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var service = Lookups.Service(manager.State, http.RouteText("id"));
         var (key, read) = (HistoryRow.KeyOf(service.Id), ReaderOf(http, manager));
-        var (usage, deploymentsAndScalings) = (read(key), read(HistoryRow.MarkKeyOf(key)));
+        var (usage, deploymentsAndScalings) = (read(key), read(HistoryRow.AnnotationKeyOf(key)));
         return Respond.JsonAsync(
-            http, UsageHistoryMapper.Write(service, usage, deploymentsAndScalings),
+            http, UsageHistoryMapper.ToDto(service, usage, deploymentsAndScalings),
             UsageHistoryJson.Wire.UsageHistoryDto);
     }
 
@@ -43,7 +43,7 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         var node = Lookups.Node(state, http.RouteText("id"));
         var timeline = ReaderOf(http, manager)(HistoryRow.KeyOf(node.Id));
         return Respond.JsonAsync(
-            http, UsageHistoryMapper.Write(node, state.UsageOf(node.Id), timeline),
+            http, UsageHistoryMapper.ToDto(node, state.AllocatedOn(node.Id), timeline),
             UsageHistoryJson.Wire.UsageHistoryDto);
     }
 
@@ -58,8 +58,8 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
             Read(manager, HistoryRow.KeyOf(service.Id), now - period, now, HistoryTier.Covering(period).Step));
         var fit = new SizingFit(state, service);
         var recommendation = Recommender.For(service.Spec, used, fit.MaxCpuLimit);
-        var dto = UsageHistoryMapper.Write(service, used, recommendation);
-        dto.Obstacle = recommendation.Proposed is { } proposed ? fit.ObstacleTo(proposed) : "there is too little data";
+        var dto = UsageHistoryMapper.ToDto(service, used, recommendation);
+        dto.Obstacle = recommendation.Proposed is { } proposed ? fit.BlockerFor(proposed) : "there is too little data";
         return Respond.JsonAsync(http, dto, UsageHistoryJson.Wire.RecommendationDto);
     }
 

@@ -8,27 +8,27 @@ namespace Orchestrator.Manager.Api.Usage;
 
 internal static class UsageHistoryMapper
 {
-    /// <param name="marks">the service's deployment and scaling events, which charts show as annotations</param>
-    public static UsageHistoryDto Write(Service service, UsageTimeline usage, UsageTimeline marks)
+    /// <param name="annotations">the service's deployment and scaling events, which charts show as annotations</param>
+    public static UsageHistoryDto ToDto(Service service, UsageTimeline usage, UsageTimeline annotations)
     {
-        var sizing = Write(TaskSizing.Of(service.Spec.Template));
-        return Write(usage) with
+        var sizing = ToDto(TaskSizing.Of(service.Spec.Template));
+        return ToDto(usage) with
         {
             PeakTaskCpu = Values(usage, UsageMetric.PeakTaskCpu),
             PeakTaskMemory = Values(usage, UsageMetric.PeakTaskMemory),
-            Marks = [.. marks.Rows.OfType<HistoryRow>().Select(row => Write(row.Mark))],
+            Marks = [.. annotations.Rows.OfType<HistoryRow>().Select(row => ToDto(row.Annotation))],
             Reserved = sizing.Reservations,
             Limit = sizing.Limits,
         };
     }
 
-    public static UsageHistoryDto Write(Node node, NodeUsage reserved, UsageTimeline usage) => Write(usage) with
+    public static UsageHistoryDto ToDto(Node node, NodeAllocation reserved, UsageTimeline usage) => ToDto(usage) with
     {
         Reserved = AmountsOf(reserved.NanoCpus, reserved.MemoryBytes),
         Limit = AmountsOf(node.Description.Resources.NanoCpus, node.Description.Resources.MemoryBytes),
     };
 
-    public static RecommendationDto Write(Service service, ObservedUsage used, Recommendation recommendation) => new()
+    public static RecommendationDto ToDto(Service service, ObservedUsage used, Recommendation recommendation) => new()
     {
         ServiceId = service.Id.Value,
         Name = service.Spec.Name,
@@ -36,12 +36,12 @@ internal static class UsageHistoryMapper
         Provisional = recommendation.IsProvisional,
         Typical = AmountsOf(NanoCpusOf(used.Cpu), (long)used.Memory),
         Peak = AmountsOf(NanoCpusOf(used.PeakCpu), (long)used.PeakMemory),
-        Current = Write(TaskSizing.Of(service.Spec.Template)),
-        Proposed = recommendation.Proposed is { } proposed ? Write(proposed) : null,
+        Current = ToDto(TaskSizing.Of(service.Spec.Template)),
+        Proposed = recommendation.Proposed is { } proposed ? ToDto(proposed) : null,
         Notes = recommendation.Notes,
     };
 
-    private static UsageHistoryDto Write(UsageTimeline usage) => new()
+    private static UsageHistoryDto ToDto(UsageTimeline usage) => new()
     {
         Start = DateTimeOffset.FromUnixTimeSeconds(usage.Start),
         StepSeconds = usage.Step,
@@ -53,17 +53,17 @@ internal static class UsageHistoryMapper
         Tasks = Values(usage, UsageMetric.Tasks),
     };
 
-    private static UsageMarkDto Write(HistoryMark mark) => new()
+    private static UsageMarkDto ToDto(ChartAnnotation annotation) => new()
     {
-        Time = DateTimeOffset.FromUnixTimeSeconds(mark.Time),
-        Deployments = mark.Deployments,
-        Revision = mark.Deployments > 0 ? mark.Revision : null,
-        Scalings = mark.Scalings,
-        FromReplicas = mark.Scalings > 0 ? mark.From : null,
-        ToReplicas = mark.Scalings > 0 ? mark.To : null,
+        Time = DateTimeOffset.FromUnixTimeSeconds(annotation.Time),
+        Deployments = annotation.Deployments,
+        Revision = annotation.Deployments > 0 ? annotation.Revision : null,
+        Scalings = annotation.Scalings,
+        FromReplicas = annotation.Scalings > 0 ? annotation.From : null,
+        ToReplicas = annotation.Scalings > 0 ? annotation.To : null,
     };
 
-    private static TaskSizingDto Write(TaskSizing sizing) => new()
+    private static TaskSizingDto ToDto(TaskSizing sizing) => new()
     {
         Reservations = AmountsOf(sizing.Cpu.Reservation, sizing.Memory.Reservation),
         Limits = AmountsOf(sizing.Cpu.Limit, sizing.Memory.Limit),

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Usage;
 internal static class UsageMapper
 {
     /// <param name="readings">omits tasks whose nodes did not respond</param>
-    public static UsageDto Write(
+    public static UsageDto ToDto(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, IReadOnlyDictionary<TaskId, TaskStats> readings) =>
         new()
         {

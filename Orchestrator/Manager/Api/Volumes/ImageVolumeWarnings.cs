@@ -30,7 +30,7 @@ internal static class ImageVolumeWarnings
         {
             var auth = PullCredentials.For(manager.State, service, container.Image);
             var declared = await ReadDeclaredVolumesAsync(context, manager, container.Image, auth, cancellation.Token);
-            return ImageVolumes.Uncovered(container, declared);
+            return ImageVolumes.Unmounted(container, declared);
         }));
         return paths.SelectMany(each => each).Distinct().Select(path => ImageVolumes.Warning(spec, path));
     }
@@ -50,7 +50,7 @@ internal static class ImageVolumeWarnings
     {
         if (!ImageName.TryParse(image, out var name))
             return [];
-        var inEngine = PushedReference.IsPushed(image) ? PushedReference.InEngine(image) : image;
+        var inEngine = PushedReference.IsPushed(image) ? PushedReference.EngineNameOf(image) : image;
         try
         {
             foreach (var engine in EnginesFor(context, manager, inEngine))

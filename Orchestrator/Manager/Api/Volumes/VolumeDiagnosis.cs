@@ -44,7 +44,7 @@ internal static class VolumeDiagnosis
                 $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
         // A Docker node with swarmnet 0.2 or earlier cannot check that a volume still exists.
-        if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
+        if (node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.Volumes))
             return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
                 "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");
         return null;

@@ -65,7 +65,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     /// <summary>Lists a drain's moves in all namespaces, so the route requires permission to update nodes.</summary>
     private Task DrainMovesAsync(HttpContext http)
     {
-        var state = RequireMoveSupport(http).State.Unscoped;
+        var state = RequireMoveSupport(http).State.AllNamespaces;
         return Respond.JsonAsync(
             http, VolumeMoveMapper.DrainOf(state, Lookups.Node(state, http.RouteText("id"))),
             VolumeJson.Wire.NodeVolumeMovesDto);
@@ -112,7 +112,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var (backups, now) = (new BackupCatalog(state), context.Time.GetUtcNow());
         return volumes.Select(volume => backups.StatusOf(state.Scope ?? "", volume.Name, now) is { } status
-            ? volume with { Backup = BackupMapper.Write(status) }
+            ? volume with { Backup = BackupMapper.ToDto(status) }
             : volume);
     }
 

@@ -48,7 +48,7 @@ internal sealed class VolumeView(StateSnapshot state)
         EngineName = volume.EngineName,
         State = volume switch
         {
-            { Removal.Length: > 0 } => VolumeCopyDto.Removing,
+            { RemovalId.Length: > 0 } => VolumeCopyDto.Removing,
             { IsIncomplete: true } => VolumeCopyDto.Incomplete,
             { IsStale: true } => VolumeCopyDto.Stale,
             _ when IsMissing(volume) => VolumeCopyDto.Missing,

@@ -17,14 +17,14 @@ internal static class VolumeWarnings
             yield break;
         spec = spec with { Namespace = state.Scope ?? spec.Namespace };
         var old = state.ServiceNamed(spec.Name);
-        foreach (var warning in TwoWriterWarnings.Of(spec))
+        foreach (var warning in MultiWriterWarnings.Of(spec))
             yield return warning;
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;
         // A service that mounts files of its project folder is pinned to the node that has them.
         if (HostPathPins.Of(state, spec) is { IsConfirmed: true } pin && state.Node(pin.NodeId) is { } node
-            && !PlacementFit.Allows(node, spec))
+            && !NodeEligibility.Allows(node, spec))
         {
             var path = new PathLocation(state, spec, pin); // prints the path and its node
             yield return $"{path}, which the service's constraints exclude: change them, or {path.Advice()}";
@@ -55,7 +55,7 @@ internal static class VolumeWarnings
                 yield return
                     $"volume {EngineNames.DisplayName(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
-            var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
+            var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsGlobal
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
             var wasShared = oldMount is not null && VolumeMounts.IsSharedByReplicas(old!.Spec, oldMount);
             if (isShared && !wasShared && !ServiceOptions.VolumeFailover.Of(spec))
@@ -91,7 +91,7 @@ internal static class VolumeWarnings
     private static string? ExcludedHost(StateSnapshot state, ServiceSpec spec, string name)
     {
         var nodes = state.Nodes.Values.Where(node => node.Description.Volumes?.Find(name)?.IsLocal == true).ToList();
-        return nodes.Exists(node => PlacementFit.Allows(node, spec))
+        return nodes.Exists(node => NodeEligibility.Allows(node, spec))
             ? null
             : nodes.FirstOrDefault()?.Description.Hostname;
     }

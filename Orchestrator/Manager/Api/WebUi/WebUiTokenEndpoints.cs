@@ -35,7 +35,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         IReadOnlyList<PageTokenDto> list =
         [
             .. manager.Store.Current.WebUiTokens.Values.Where(token => token.ExpiresAt > now)
-                .OrderBy(token => token.Meta.CreatedAt).Select(Write),
+                .OrderBy(token => token.Meta.CreatedAt).Select(ToDto),
         ];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListPageTokenDto);
     }
@@ -70,7 +70,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
                 ? [.. expired.Select(Change.Delete), Change.Create(stored)]
                 : throw ApiException.Conflict($"the limit of {MaxTokens} web UI tokens is reached: revoke some");
         }, http.RequestAborted);
-        var dto = Write(stored);
+        var dto = ToDto(stored);
         (dto.Address, dto.Fingerprint) = ($"{webUi.Address}#token={token.Reveal()}", webUi.Fingerprint());
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.PageTokenDto);
     }
@@ -91,7 +91,7 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         : throw ApiException.Bad(
             $"Seconds: a token's lifetime must be from 1 second to {MaxLifetime.TotalDays:0} days");
 
-    private static PageTokenDto Write(WebUiToken token) => new()
+    private static PageTokenDto ToDto(WebUiToken token) => new()
     {
         Id = token.Id,
         LooksOnly = token.IsReadOnly,

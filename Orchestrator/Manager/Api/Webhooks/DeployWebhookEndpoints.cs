@@ -24,8 +24,8 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
         var service = http.Argument("service") is { Length: > 0 } name ? Lookups.Service(state, name) : null;
         IReadOnlyList<ServiceHookDto> list =
         [
-            .. state.ServiceHooks.Values.Where(hook => service is null || hook.ServiceId == service.Id)
-                .Select(hook => WebhookMapper.Write(hook, state)),
+            .. state.DeployWebhooks.Values.Where(webhook => service is null || webhook.ServiceId == service.Id)
+                .Select(webhook => WebhookMapper.ToDto(webhook, state)),
         ];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceHookDto);
     }
@@ -33,11 +33,11 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var (hook, secret) = await DeployWebhookWrites.CreateAsync(
+        var (webhook, secret) = await DeployWebhookWrites.CreateAsync(
             manager, http.Argument("service"), http.RequestAborted);
-        var dto = WebhookMapper.Write(hook, manager.State);
+        var dto = WebhookMapper.ToDto(webhook, manager.State);
         dto.Path = DeployWebhookHandler.PathOf(secret);
-        dto.Address = context.HookAddress;
+        dto.Address = context.WebhookAddress;
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceHookDto);
     }
 

@@ -55,12 +55,12 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     private async Task UpdateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var hook = http.Features.GetRequiredFeature<ServiceHook>();
-        manager.Audit?.Name = manager.State.Service(hook.ServiceId)?.Spec.Name;
+        var webhook = http.Features.GetRequiredFeature<DeployWebhook>();
+        manager.Audit?.Name = manager.State.Service(webhook.ServiceId)?.Spec.Name;
         // Resolving a tag is a pull, which the registry reports in turn. Such calls must not use up the rate limit.
         if (RegistryNotification.ChangesNoTag(await ReadBodyAsync(http)))
         {
-            var spec = (manager.State.Service(hook.ServiceId) ?? throw NotFound()).Spec;
+            var spec = (manager.State.Service(webhook.ServiceId) ?? throw NotFound()).Spec;
             await Respond.JsonAsync(http, new ServiceHookAnswerDto
             {
                 Service = spec.Name, Image = spec.Template.Container.Image,
@@ -68,15 +68,15 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
             }, WireJson.Default.ServiceHookAnswerDto);
             return;
         }
-        if (!_rates.GetOrAdd(hook.Id, _ => new TokenBucket(Burst, 1.0 / IntervalSeconds, manager.Time)).TryTake())
+        if (!_rates.GetOrAdd(webhook.Id, _ => new TokenBucket(Burst, 1.0 / IntervalSeconds, manager.Time)).TryTake())
         {
             http.Response.Headers.RetryAfter = IntervalSeconds.ToString(CultureInfo.InvariantCulture);
             throw new ApiException(StatusCodes.Status429TooManyRequests,
                 $"this webhook was called too often: the limit is {60 / IntervalSeconds} calls per minute");
         }
         var result = await new ImageUpdate(manager, context.Registries).RunAsync(
-            hook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
-        LogUpdated(hook.Id, result.Service, result.Image, result.Changed);
+            webhook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
+        LogUpdated(webhook.Id, result.Service, result.Image, result.Changed);
         await Respond.JsonAsync(http, result, WireJson.Default.ServiceHookAnswerDto);
     }
 

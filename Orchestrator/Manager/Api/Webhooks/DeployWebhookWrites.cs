@@ -8,14 +8,14 @@ namespace Orchestrator.Manager.Api.Webhooks;
 /// <summary>Creates, finds and removes deploy webhooks: secret URLs that update a service's image.</summary>
 internal static class DeployWebhookWrites
 {
-    private const int MaxHooks = 20;
+    private const int MaxWebhooks = 20;
 
-    public static async Task<(ServiceHook Hook, string Secret)> CreateAsync(
+    public static async Task<(DeployWebhook Webhook, string Secret)> CreateAsync(
         ManagerContext manager, string service, CancellationToken ct)
     {
         ClusterFormat.Require(manager, Formats.Hooks, "deploy webhooks");
         var token = AccessToken.Create(manager.Ids);
-        var hook = new ServiceHook
+        var webhook = new DeployWebhook
         {
             Id = HookId.From(token.Id),
             Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
@@ -24,22 +24,22 @@ internal static class DeployWebhookWrites
         };
         await manager.CommitAsync(state =>
         {
-            var target = Lookups.Service(state, hook.ServiceId.Value);
-            return state.ServiceHooks.Values.Count(other => other.ServiceId == target.Id) < MaxHooks
-                ? [Change.Create(hook), Change.Require(target)]
-                : throw ApiException.Conflict($"service {target.Spec.Name} has {MaxHooks} deploy webhooks, which is "
+            var target = Lookups.Service(state, webhook.ServiceId.Value);
+            return state.DeployWebhooks.Values.Count(other => other.ServiceId == target.Id) < MaxWebhooks
+                ? [Change.Create(webhook), Change.Precondition(target)]
+                : throw ApiException.Conflict($"service {target.Spec.Name} has {MaxWebhooks} deploy webhooks, which is "
                     + "the limit: remove one first");
         }, ct);
-        return (hook, token.Reveal());
+        return (webhook, token.Reveal());
     }
 
     public static Task RemoveAsync(ManagerContext manager, string id, CancellationToken ct) =>
-        manager.CommitAsync(state => [Change.Delete(Lookups.ServiceHook(state, id))], ct);
+        manager.CommitAsync(state => [Change.Delete(Lookups.DeployWebhook(state, id))], ct);
 
     /// <returns>null if no webhook has this secret, or its service was removed</returns>
-    public static ServiceHook? Find(StateSnapshot state, AccessToken secret) =>
-        state.ServiceHooks.TryGetValue(secret.Id, out var hook) && secret.Matches(hook.Hash)
-            && state.Service(hook.ServiceId) is not null
-            ? hook
+    public static DeployWebhook? Find(StateSnapshot state, AccessToken secret) =>
+        state.DeployWebhooks.TryGetValue(secret.Id, out var webhook) && secret.Matches(webhook.Hash)
+            && state.Service(webhook.ServiceId) is not null
+            ? webhook
             : null;
 }

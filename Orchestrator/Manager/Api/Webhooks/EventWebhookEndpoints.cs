@@ -25,7 +25,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         IReadOnlyList<HookDto> list =
-            [.. context.RequireManager(http).State.Hooks.Values.Select(WebhookMapper.Write)];
+            [.. context.RequireManager(http).State.EventWebhooks.Values.Select(WebhookMapper.ToDto)];
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListHookDto);
     }
 
@@ -33,18 +33,18 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
-        var isSigned = WebhookMapper.TargetOf(spec) == HookTarget.Http;
+        var isSigned = WebhookMapper.TargetOf(spec) == WebhookTarget.Http;
         var generated = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.Create(manager.Ids) : null;
         var id = HookId.From(manager.Ids.Next());
-        var hook = WebhookMapper.Read(spec with { Secret = generated ?? spec.Secret }, id, manager.State);
-        await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);
+        var webhook = WebhookMapper.FromDto(spec with { Secret = generated ?? spec.Secret }, id, manager.State);
+        await EventWebhookWrites.CreateAsync(manager, webhook, http.RequestAborted);
         await Respond.JsonAsync(
             http, StatusCodes.Status201Created, new HookCreateResponseDto { Id = id.Value, Secret = generated },
             WireJson.Default.HookCreateResponseDto);
     }
 
     private Task InspectAsync(HttpContext http) =>
-        Respond.JsonAsync(http, WebhookMapper.Write(Find(http)), WireJson.Default.HookDto);
+        Respond.JsonAsync(http, WebhookMapper.ToDto(Find(http)), WireJson.Default.HookDto);
 
     private Task DeliveriesAsync(HttpContext http) => Respond.JsonAsync(
         http, WebhookMapper.WriteDeliveries(Find(http).Progress), WireJson.Default.IReadOnlyListHookDeliveryDto);
@@ -68,5 +68,5 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private Hook Find(HttpContext http) => Lookups.Hook(context.RequireManager(http).State, http.RouteText("id"));
+    private EventWebhook Find(HttpContext http) => Lookups.EventWebhook(context.RequireManager(http).State, http.RouteText("id"));
 }

@@ -14,69 +14,69 @@ internal static class EventWebhookValidator
     private const int MaxUrlLength = 2000;
     private const int MaxPatterns = 100;
 
-    public static void Check(Hook hook)
+    public static void Check(EventWebhook webhook)
     {
-        SpecValidator.Name(hook.Name);
-        Target(hook);
-        if (hook.Heartbeat is { } interval)
-            Heartbeat(hook, interval);
-        else if (hook.Events.IsEmpty)
+        SpecValidator.Name(webhook.Name);
+        Target(webhook);
+        if (webhook.Heartbeat is { } interval)
+            Heartbeat(webhook, interval);
+        else if (webhook.Events.IsEmpty)
             throw ApiException.Bad("Events: at least one is required, such as task.failed or service.*, or * for all");
-        if (hook.Events.Length > MaxPatterns || hook.Filters.Length > MaxPatterns)
+        if (webhook.Events.Length > MaxPatterns || webhook.Filters.Length > MaxPatterns)
             throw ApiException.Bad($"Events, Filters: more than the limit of {MaxPatterns} of each");
-        foreach (var pattern in hook.Events)
+        foreach (var pattern in webhook.Events)
             if (EventPattern.ProblemOf(pattern) is { } problem)
                 throw ApiException.Bad($"Events: {problem}");
-        ListFilters.Validate(hook.Filters, EventFilter.Keys);
-        if (hook.Target != HookTarget.Http && hook.Secret.Length > 0)
+        ListFilters.Validate(webhook.Filters, EventFilter.Keys);
+        if (webhook.Target != WebhookTarget.Http && webhook.Secret.Length > 0)
             throw ApiException.Bad("Secret: events for NATS, Slack and plugins are not signed: remove the secret");
-        if (hook.Target == HookTarget.Http && !SigningSecret.IsValid(hook.Secret))
+        if (webhook.Target == WebhookTarget.Http && !SigningSecret.IsValid(webhook.Secret))
             throw ApiException.Bad("Secret: expected whsec_ followed by a base64-encoded key of 24 to 64 bytes. To "
                 + "generate one: echo \"whsec_$(openssl rand -base64 32)\"");
     }
 
-    private static void Heartbeat(Hook hook, TimeSpan interval)
+    private static void Heartbeat(EventWebhook webhook, TimeSpan interval)
     {
         if (interval < TimeSpan.FromSeconds(1) || interval > TimeSpan.FromDays(1))
             throw ApiException.Bad("Heartbeat: expected an interval from 1s to 24h");
-        if (hook.Target != HookTarget.Http)
+        if (webhook.Target != WebhookTarget.Http)
             throw ApiException.Bad("Heartbeat: requires an https:// or http:// URL, and the payload cloudevents");
-        if (!hook.Events.IsEmpty || !hook.Filters.IsEmpty)
+        if (!webhook.Events.IsEmpty || !webhook.Filters.IsEmpty)
             throw ApiException.Bad("Heartbeat: a monitor would take an event for a heartbeat: create a second webhook "
                 + "for the events and filters");
     }
 
-    private static void Target(Hook hook)
+    private static void Target(EventWebhook webhook)
     {
-        if (hook.Url.Length > MaxUrlLength)
+        if (webhook.Url.Length > MaxUrlLength)
             throw ApiException.Bad($"Url: expected a URL of at most {MaxUrlLength} characters");
-        if (hook.Nats is not null && hook.Target != HookTarget.Nats)
+        if (webhook.Nats is not null && webhook.Target != WebhookTarget.Nats)
             throw ApiException.Bad("Nats: these settings require a nats:// or tls:// URL");
-        if (hook.Nats is { } nats)
+        if (webhook.Nats is { } nats)
         {
-            foreach (var server in NatsValidator.Servers(hook.Url))
-                Host(hook, server);
+            foreach (var server in NatsValidator.Servers(webhook.Url))
+                Host(webhook, server);
             NatsValidator.Check(nats);
         }
-        else if (hook.Target != HookTarget.Plugin)
-            Address(hook);
+        else if (webhook.Target != WebhookTarget.Plugin)
+            Address(webhook);
     }
 
-    private static void Address(Hook hook)
+    private static void Address(EventWebhook webhook)
     {
-        if (!Uri.TryCreate(hook.Url, UriKind.Absolute, out var url)
+        if (!Uri.TryCreate(webhook.Url, UriKind.Absolute, out var url)
             || url.Scheme is not ("http" or "https") || url.Host.Length == 0 || url.Port == 0)
             throw ApiException.Bad("Url: expected a URL such as https://HOST/PATH, nats://HOST:4222 or plugin://NAME");
         if (url.UserInfo.Length > 0)
             throw ApiException.Bad("Url: a username and password in the URL are not sent: remove them. The receiver "
                 + "authenticates the sender by the signature");
-        Host(hook, url);
+        Host(webhook, url);
     }
 
     /// <summary>Only addresses are checked here. A name is resolved and checked for each connection.</summary>
-    private static void Host(Hook hook, Uri url)
+    private static void Host(EventWebhook webhook, Uri url)
     {
-        if (!hook.AllowsLocal && IPAddress.TryParse(url.IdnHost.Trim('[', ']'), out var address)
+        if (!webhook.AllowsLocal && IPAddress.TryParse(url.IdnHost.Trim('[', ']'), out var address)
             && LocalAddresses.KindOf(address, []) is { } kind)
             throw ApiException.Bad($"Url: {address} is {kind}, which points to the manager itself or its local link. "
                 + "If that is intended, use --allow-local");

@@ -8,24 +8,24 @@ internal static class EventWebhookWrites
 {
     private const int MaxWebhooks = 100;
 
-    public static Task CreateAsync(ManagerContext manager, Hook hook, CancellationToken ct)
+    public static Task CreateAsync(ManagerContext manager, EventWebhook webhook, CancellationToken ct)
     {
-        EventWebhookValidator.Check(hook);
-        if (hook.Target != HookTarget.Http)
+        EventWebhookValidator.Check(webhook);
+        if (webhook.Target != WebhookTarget.Http)
             ClusterFormat.Require(manager, Formats.Plugins, "webhooks for NATS, Slack and plugins");
-        if (hook.Heartbeat is not null
-            || hook.Events.Any(pattern => pattern.StartsWith(ProblemEvents.Type, StringComparison.Ordinal)))
+        if (webhook.Heartbeat is not null
+            || webhook.Events.Any(pattern => pattern.StartsWith(ProblemEvents.Type, StringComparison.Ordinal)))
             ClusterFormat.Require(manager, Formats.Version05, "heartbeats and events of problems");
-        if (hook.Target == HookTarget.Plugin
-            && !manager.State.PluginsFor(ExtensionPoints.Events).Any(item => item.Name == hook.PluginName))
-            throw ApiException.Bad($"Url: '{hook.PluginName}' is not an enabled plugin with the extension point "
+        if (webhook.Target == WebhookTarget.Plugin
+            && !manager.State.PluginsFor(ExtensionPoints.Events).Any(item => item.Name == webhook.PluginName))
+            throw ApiException.Bad($"Url: '{webhook.PluginName}' is not an enabled plugin with the extension point "
                 + "\"events\": see swarmnet plugin ls");
-        var created = hook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
+        var created = webhook with { Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
         return manager.CommitAsync(state =>
         {
-            if (state.Named(StoredKinds.Hooks, hook.Name) is not null)
-                throw ApiException.Conflict($"event webhook {hook.Name} already exists");
-            if (state.Hooks.Count >= MaxWebhooks)
+            if (state.Named(StoredKinds.EventWebhooks, webhook.Name) is not null)
+                throw ApiException.Conflict($"event webhook {webhook.Name} already exists");
+            if (state.EventWebhooks.Count >= MaxWebhooks)
                 throw ApiException.Conflict(
                     $"there are {MaxWebhooks} event webhooks, which is the limit: remove one first");
             return [Change.Create(created)];
@@ -33,7 +33,7 @@ internal static class EventWebhookWrites
     }
 
     public static Task RemoveAsync(ManagerContext manager, string name, CancellationToken ct) =>
-        manager.CommitAsync(state => [Change.Delete(Lookups.Hook(state, name))], ct);
+        manager.CommitAsync(state => [Change.Delete(Lookups.EventWebhook(state, name))], ct);
 
     /// <summary>Redelivers one event, regardless of its earlier outcome.</summary>
     public static Task RedeliverOneAsync(
@@ -52,12 +52,12 @@ internal static class EventWebhookWrites
         }, ct);
 
     private static async Task ChangeAsync(
-        ManagerContext manager, string name, EventCursor cursor, Func<HookProgress, HookProgress> change,
+        ManagerContext manager, string name, EventCursor cursor, Func<WebhookProgress, WebhookProgress> change,
         CancellationToken ct) => await manager.CommitAsync(state =>
     {
-        var hook = Lookups.Hook(state, name);
+        var webhook = Lookups.EventWebhook(state, name);
         if (state.Events.Find(cursor) is null)
             throw ApiException.Bad($"event {cursor} is no longer retained: see swarmnet events --since 24h");
-        return [Change.Update(hook with { Progress = change(hook.Progress) })];
+        return [Change.Update(webhook with { Progress = change(webhook.Progress) })];
     }, ct);
 }

@@ -22,11 +22,11 @@ internal sealed class WebhookAuthenticator(ApiContext context) : IAuthenticator
         if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, http.RequestAborted))
             throw ApiException.Unavailable("the cluster currently has no leader: try again");
         var state = manager.Store.Current;
-        var hook = DeployWebhookWrites.Find(state, secret) ?? throw DeployWebhookHandler.NotFound();
-        http.Features.Set(hook);
-        return new Caller($"deploy webhook {hook.Id}", AccessRole.DeployWebhook)
+        var webhook = DeployWebhookWrites.Find(state, secret) ?? throw DeployWebhookHandler.NotFound();
+        http.Features.Set(webhook);
+        return new Caller($"deploy webhook {webhook.Id}", AccessRole.DeployWebhook)
         {
-            Namespace = Namespaces.FromStored(state.Service(hook.ServiceId)!.Namespace),
+            Namespace = Namespaces.FromStored(state.Service(webhook.ServiceId)!.Namespace),
         };
     }
 

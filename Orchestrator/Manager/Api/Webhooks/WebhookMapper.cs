@@ -4,13 +4,13 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Maps event webhooks (<see cref="Hook"/>) and deploy webhooks (<see cref="ServiceHook"/>) to DTOs.</summary>
+/// <summary>Maps event webhooks (<see cref="EventWebhook"/>) and deploy webhooks (<see cref="DeployWebhook"/>) to DTOs.</summary>
 internal static class WebhookMapper
 {
     private const string SlackPayload = "slack";
 
     /// <summary>A new webhook receives only future events.</summary>
-    public static Hook Read(HookSpecDto dto, HookId id, StateSnapshot state) => new()
+    public static EventWebhook FromDto(HookSpecDto dto, HookId id, StateSnapshot state) => new()
     {
         Id = id,
         Name = dto.Name ?? "",
@@ -19,65 +19,65 @@ internal static class WebhookMapper
         Filters = Wire.Strings(dto.Filters),
         Secret = dto.Secret ?? "",
         AllowsLocal = dto.AllowLocal ?? false,
-        Progress = new HookProgress { Cursor = EventCursor.After(state.Index) },
+        Progress = new WebhookProgress { Cursor = EventCursor.After(state.Index) },
         Target = TargetOf(dto),
         Heartbeat = dto.Heartbeat is { } interval ? TimeSpan.FromTicks(interval / TimeSpan.NanosecondsPerTick) : null,
-        Nats = dto.Nats is { } nats ? Read(nats) : TargetOf(dto) == HookTarget.Nats ? new NatsSettings() : null,
+        Nats = dto.Nats is { } nats ? FromDto(nats) : TargetOf(dto) == WebhookTarget.Nats ? new NatsSettings() : null,
     };
 
     /// <exception cref="ApiException">the payload is unknown, or does not suit the URL</exception>
-    public static HookTarget TargetOf(HookSpecDto dto)
+    public static WebhookTarget TargetOf(HookSpecDto dto)
     {
         var target = dto.Url switch
         {
-            { } url when url.StartsWith(Hook.PluginScheme, StringComparison.OrdinalIgnoreCase) => HookTarget.Plugin,
-            { } url when NatsValidator.HasScheme(url) => HookTarget.Nats,
-            _ => HookTarget.Http,
+            { } url when url.StartsWith(EventWebhook.PluginScheme, StringComparison.OrdinalIgnoreCase) => WebhookTarget.Plugin,
+            { } url when NatsValidator.HasScheme(url) => WebhookTarget.Nats,
+            _ => WebhookTarget.Http,
         };
         return dto.Payload switch
         {
             null or "" or "cloudevents" => target,
-            SlackPayload when target == HookTarget.Http => HookTarget.Slack,
+            SlackPayload when target == WebhookTarget.Http => WebhookTarget.Slack,
             SlackPayload => throw ApiException.Bad("Payload: slack requires an https:// or http:// URL"),
             _ => throw ApiException.Bad($"Payload: expected cloudevents or slack, not '{dto.Payload}'"),
         };
     }
 
-    public static HookDto Write(Hook hook) => new()
+    public static HookDto ToDto(EventWebhook webhook) => new()
     {
-        Id = hook.Id.Value,
-        Version = new() { Index = hook.Meta.Version },
-        CreatedAt = hook.Meta.CreatedAt,
+        Id = webhook.Id.Value,
+        Version = new() { Index = webhook.Meta.Version },
+        CreatedAt = webhook.Meta.CreatedAt,
         Spec = new()
         {
-            Name = hook.Name,
+            Name = webhook.Name,
             // The path of a Slack URL or of a heartbeat monitor's URL is its only credential, so it is hidden.
-            Url = hook.Target == HookTarget.Slack || hook.Heartbeat is not null
-                ? $"{new Uri(hook.Url).GetLeftPart(UriPartial.Authority)}/…"
-                : hook.Url,
-            Events = hook.Events,
-            Filters = Wire.OrNull(hook.Filters),
-            AllowLocal = hook.AllowsLocal ? true : null,
-            Payload = hook.Target == HookTarget.Slack ? SlackPayload : null,
-            Nats = hook.Nats is { } nats ? Write(nats) : null,
-            Heartbeat = hook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
+            Url = webhook.Target == WebhookTarget.Slack || webhook.Heartbeat is not null
+                ? $"{new Uri(webhook.Url).GetLeftPart(UriPartial.Authority)}/…"
+                : webhook.Url,
+            Events = webhook.Events,
+            Filters = Wire.OrNull(webhook.Filters),
+            AllowLocal = webhook.AllowsLocal ? true : null,
+            Payload = webhook.Target == WebhookTarget.Slack ? SlackPayload : null,
+            Nats = webhook.Nats is { } nats ? ToDto(nats) : null,
+            Heartbeat = webhook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
         },
-        Done = Text(hook.Progress.Cursor),
-        Problem = Pending(hook.Progress).MaxBy(delivery => delivery.LastAttempt) is { } last ? ErrorOf(last) : null,
+        Done = Text(webhook.Progress.Cursor),
+        Problem = Pending(webhook.Progress).MaxBy(delivery => delivery.LastAttempt) is { } last ? ErrorOf(last) : null,
     };
 
-    public static IReadOnlyList<HookDeliveryDto> WriteDeliveries(HookProgress progress) =>
-        [.. Pending(progress).Concat(progress.History.Reverse()).Select(Write)];
+    public static IReadOnlyList<HookDeliveryDto> WriteDeliveries(WebhookProgress progress) =>
+        [.. Pending(progress).Concat(progress.History.Reverse()).Select(ToDto)];
 
-    public static ServiceHookDto Write(ServiceHook hook, StateSnapshot state) => new()
+    public static ServiceHookDto ToDto(DeployWebhook webhook, StateSnapshot state) => new()
     {
-        Id = hook.Id.Value,
-        ServiceId = hook.ServiceId.Value,
-        ServiceName = state.Service(hook.ServiceId)?.Spec.Name ?? "",
-        CreatedAt = hook.Meta.CreatedAt,
+        Id = webhook.Id.Value,
+        ServiceId = webhook.ServiceId.Value,
+        ServiceName = state.Service(webhook.ServiceId)?.Spec.Name ?? "",
+        CreatedAt = webhook.Meta.CreatedAt,
     };
 
-    private static NatsSettings Read(HookNatsDto dto) => new()
+    private static NatsSettings FromDto(HookNatsDto dto) => new()
     {
         Subject = dto.Subject ?? NatsSettings.DefaultSubject,
         Token = dto.Token ?? "",
@@ -87,7 +87,7 @@ internal static class WebhookMapper
         CaCertificate = dto.CaCertificate ?? "",
     };
 
-    private static HookNatsDto Write(NatsSettings nats) => new()
+    private static HookNatsDto ToDto(NatsSettings nats) => new()
     {
         Subject = nats.Subject,
         User = Wire.OrNull(nats.User),
@@ -101,22 +101,22 @@ internal static class WebhookMapper
         },
     };
 
-    private static string ErrorOf(HookDelivery delivery) =>
+    private static string ErrorOf(WebhookDelivery delivery) =>
         delivery.Status == 0 ? delivery.Error : $"{delivery.Error} ({delivery.Status})";
 
-    private static ImmutableArray<HookDelivery> Pending(HookProgress progress) =>
+    private static ImmutableArray<WebhookDelivery> Pending(WebhookProgress progress) =>
         progress.Blocking is { } stuck ? [stuck, .. progress.Deferred] : progress.Deferred;
 
-    private static HookDeliveryDto Write(HookDelivery delivery) => new()
+    private static HookDeliveryDto ToDto(WebhookDelivery delivery) => new()
     {
         Place = Text(delivery.Cursor),
         Event = delivery.Event,
         Subject = delivery.Name.Length > 0 ? delivery.Name : delivery.Subject,
         State = delivery.Outcome switch
         {
-            HookOutcome.Waiting => "waiting",
-            HookOutcome.Delivered => "delivered",
-            HookOutcome.GivenUp => "given up",
+            WebhookOutcome.Waiting => "waiting",
+            WebhookOutcome.Delivered => "delivered",
+            WebhookOutcome.GivenUp => "given up",
         },
         Tries = delivery.Attempts,
         LastTry = delivery.LastAttempt,

@@ -41,7 +41,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         }
     }
 
-    private async Task<NextStep> AdvanceAsync(CancellationToken ct)
+    private async Task<Requeue> AdvanceAsync(CancellationToken ct)
     {
         var isScheduleCheckDue = context.Time.GetElapsedTime(_schedulesCheckedAt) >= ScheduleInterval;
         if (isScheduleCheckDue)
@@ -54,10 +54,10 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
         var hasUnfinishedRuns = await ReconcileWorkersAsync(ct);
         if (hasAdvanced || hasUnfinishedRuns)
-            return new NextStep(After: hasAdvanced ? TimeSpan.Zero : ActiveInterval);
+            return new Requeue(After: hasAdvanced ? TimeSpan.Zero : ActiveInterval);
         // A long sleep is safe only if the schedules were checked in this iteration.
         var delay = isScheduleCheckDue ? IdleTime(context.Store.Current) : ScheduleInterval;
-        return new NextStep(After: delay, OnChange: Inputs.IsAffectedBy);
+        return new Requeue(After: delay, OnChange: Inputs.IsAffectedBy);
     }
 
     private TimeSpan? IdleTime(StateSnapshot state)
@@ -109,7 +109,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         catch (Exception e)
         {
             // The run fails once it reaches its attempt limit.
-            LogFailed(log, run.Subject, e);
+            LogFailed(log, run.TargetKey, e);
         }
     }
 

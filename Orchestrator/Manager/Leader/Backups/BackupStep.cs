@@ -66,7 +66,7 @@ internal sealed class BackupStep(
             ?? throw StorageException.Conflict("the policy was removed");
         using var file = new MemoryStream();
         await Task.Run(
-            () => StateBackup.WriteAsync(file, BackupImage.Of(state, context.Time.GetUtcNow()), policy.Passphrase,
+            () => StateBackup.WriteAsync(file, SerializedBackup.Of(state, context.Time.GetUtcNow()), policy.Passphrase,
                 context.Ids, ct),
             ct);
         var bytes = file.GetBuffer().AsMemory(0, (int)file.Length);

@@ -25,24 +25,24 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
 
     public Task RunAsync(CancellationToken ct) => _loop.RunAsync(StepAsync, ct);
 
-    private async Task<NextStep> StepAsync(CancellationToken ct)
+    private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         var (state, now) = (context.Store.Current, context.Time.GetUtcNow());
         var due = RepositoryChecks.Due(state, context.Self, now).FirstOrDefault(candidate =>
             !_inconclusiveAt.TryGetValue(candidate.Target, out var at) || context.Time.GetElapsedTime(at) >= Pause);
         if (due is null)
-            return new NextStep(state.All(StoredKinds.BackupPolicies).IsEmpty ? null : Pause, Inputs.IsAffectedBy);
+            return new Requeue(state.All(StoredKinds.BackupPolicies).IsEmpty ? null : Pause, Inputs.IsAffectedBy);
         if (await CheckAsync(state, due, ct) is not { } error)
         {
             _inconclusiveAt[due.Target] = context.Time.GetTimestamp();
-            return new NextStep(After: TimeSpan.Zero);
+            return new Requeue(After: TimeSpan.Zero);
         }
         _inconclusiveAt.Remove(due.Target);
         var check = new RepositoryCheck { Target = due.Target, At = now, Round = due.NextRound, Error = error };
         while (RepositoryChecks.Record(context.Store.Current, due, check) is { IsEmpty: false } changes
             && !await _loop.TryProposeAsync(context.Proposer, changes, ct))
             await Task.Delay(Debounce, context.Time, ct);
-        return new NextStep(After: TimeSpan.Zero);
+        return new Requeue(After: TimeSpan.Zero);
     }
 
     /// <returns>the error, empty for an intact repository; null if the check could not be completed</returns>

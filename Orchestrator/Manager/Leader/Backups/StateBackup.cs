@@ -13,10 +13,10 @@ internal static class StateBackup
 
     /// <exception cref="StorageException">the state is too large; nothing was written</exception>
     public static async Task WriteAsync(
-        Stream target, BackupImage image, string passphrase, IdSource ids, CancellationToken ct)
+        Stream target, SerializedBackup backup, string passphrase, IdSource ids, CancellationToken ct)
     {
         var content = new ArrayBufferWriter<byte>();
-        RecordSerializer.Serialize(content, image);
+        RecordSerializer.Serialize(content, backup);
         if (content.WrittenCount > MaxBytes)
             throw new StorageException(StorageFailure.TooLarge, "the cluster state is larger than "
                 + $"{MaxBytes >> 20} MiB, the size limit for backups: copy a manager's data directory "

@@ -106,8 +106,8 @@ internal sealed partial class AcmeWork(
 
     private async Task AttemptAsync(DomainCertificate cert, CancellationToken ct)
     {
-        if (CertificateSources.AcmeRefusal(settings, cert.Host, cert.Namespace) is { } refusal)
-            throw new AcmeException(refusal);
+        if (CertificateSources.AcmeRejection(settings, cert.Host, cert.Namespace) is { } rejection)
+            throw new AcmeException(rejection);
         using var connection = new AcmeConnection(context.CreateHandler(settings), context.Time);
         using var accountKey = PemText.ReadKey(account.PrivateKey, "the ACME account's key");
         var client = await OpenAsync(connection, accountKey, ct);
@@ -158,7 +158,7 @@ internal sealed partial class AcmeWork(
         // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
         return UpdateAsync(cert.Host, stored =>
             (stored.Order == order || (stored.Order is null && stored.Current == cert.Current))
-            && CertificateSources.DnsRefusal(settings, cert.Host, stored.Namespace) is null
+            && CertificateSources.DnsRejection(settings, cert.Host, stored.Namespace) is null
                 ? CertificateTransitions.Issued(stored, issued)
                 : null, ct);
     }

@@ -24,7 +24,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         new(Table.Certificates, Table.AcmeAccounts, Table.InternalCas, Table.Namespaces);
 
     /// <summary>The desired certificates, by host. Computed again only when their inputs change.</summary>
-    private SortedDictionary<string, CertificateDemand>? _desired;
+    private SortedDictionary<string, DesiredCertificate>? _desired;
     private StateSnapshot _lastSeenState = StateSnapshot.Empty;
 
     public async Task RunAsync(CancellationToken ct)
@@ -46,12 +46,12 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         }, ct);
     }
 
-    private async Task<NextStep> ReconcileAsync(AcmeJobs jobs, CancellationToken ct)
+    private async Task<Requeue> ReconcileAsync(AcmeJobs jobs, CancellationToken ct)
     {
         jobs.RemoveFinished();
         var state = context.Store.Current;
         if (_desired is null || AffectsDesired(state))
-            _desired = CertificateDemand.Of(state);
+            _desired = DesiredCertificate.Of(state);
         _lastSeenState = state;
         var plan = new CertificatePlan(state, _desired, context.Now);
         var recheckAt = await jobs.ReconcileAsync(state, plan, ct);
@@ -73,14 +73,14 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
         if (ServedCertificates.AccountOf(state) is null && (plan.Orders.Any() || plan.RenewalChecks.Count > 0))
             yield return Change.Create(
                 AcmeSignatures.NewAccount(CertificateSources.SettingsOf(state).DirectoryUrl, now));
-        if (plan.Signatures.Count == 0)
+        if (plan.ToSign.Count == 0)
             yield break;
         if (state.All(StoredKinds.InternalCas).GetValueOrDefault(InternalCa.OnlyKey) is not { } ca)
         {
             yield return Change.Create(InternalAuthority.Create(now));
             yield break;
         }
-        foreach (var cert in plan.Signatures)
+        foreach (var cert in plan.ToSign)
             yield return Change.Update(
                 Sign(ca, cert, CertificateSources.SettingsOf(state), now) with { Meta = cert.Meta.Touched(now) });
     }

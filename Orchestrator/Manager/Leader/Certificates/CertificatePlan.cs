@@ -30,18 +30,18 @@ internal sealed class CertificatePlan
     private readonly List<DomainCertificate> _orders = [];
 
     public CertificatePlan(
-        StateSnapshot state, SortedDictionary<string, CertificateDemand> demands, DateTimeOffset now)
+        StateSnapshot state, SortedDictionary<string, DesiredCertificate> desiredByHost, DateTimeOffset now)
     {
         (_now, _settings) = (now, CertificateSources.SettingsOf(state));
         var records = state.All(StoredKinds.Certificates);
         foreach (var record in records.Values)
             _recentOrderCounts[record.Namespace] = _recentOrderCounts.GetValueOrDefault(record.Namespace)
                 + CertificateTransitions.RecentAttempts(record, now).Count();
-        foreach (var (host, demand) in demands)
+        foreach (var (host, desired) in desiredByHost)
         {
             var old = records.GetValueOrDefault(host);
             var next = CertificateTransitions.Reconcile(
-                old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, demand, _settings, now);
+                old ?? new DomainCertificate { Host = host, Meta = ObjectMeta.New(now) }, desired, _settings, now);
             if (old is null)
                 Changes.Add(Change.Create(next));
             else if (next != old)
@@ -49,7 +49,7 @@ internal sealed class CertificatePlan
             else
                 AddDueWork(old);
         }
-        var unusedRecords = records.Values.Where(record => !demands.ContainsKey(record.Host));
+        var unusedRecords = records.Values.Where(record => !desiredByHost.ContainsKey(record.Host));
         foreach (var unused in unusedRecords.GroupBy(record => Exists(record.Namespace) ? record.Namespace : null))
             ExpireUnused(unused, hasNamespace: unused.Key is not null);
 
@@ -60,7 +60,7 @@ internal sealed class CertificatePlan
     public List<Change> Changes { get; } = [];
 
     /// <summary>Records that need a certificate from the internal CA.</summary>
-    public List<DomainCertificate> Signatures { get; } = [];
+    public List<DomainCertificate> ToSign { get; } = [];
 
     /// <summary>Renewals first, then the namespaces with the fewest recent orders.</summary>
     public IEnumerable<DomainCertificate> Orders =>
@@ -80,37 +80,37 @@ internal sealed class CertificatePlan
         if (record.Source == CertificateSource.Internal)
             AddInternalWork(record);
         else if (record.Source == CertificateSource.Acme
-            && CertificateSources.AcmeRefusal(_settings, record.Host, record.Namespace) is null)
+            && CertificateSources.AcmeRejection(_settings, record.Host, record.Namespace) is null)
             AddAcmeWork(record);
     }
 
     private void AddInternalWork(DomainCertificate record)
     {
         if (!CertificateTransitions.NeedsCertificate(record, _now))
-            WakeAt(record.Current!.RenewAt);
+            RequeueAt(record.Current!.RenewAt);
         else if (record.Failure?.RetryAt > _now)
-            WakeAt(record.Failure.RetryAt);
+            RequeueAt(record.Failure.RetryAt);
         else
-            Signatures.Add(record);
+            ToSign.Add(record);
     }
 
     private void AddAcmeWork(DomainCertificate record)
     {
         if (CertificateTransitions.NeedsOrder(record, _settings, _now))
         {
-            if (CertificateSources.StagingRefusal(_settings, record, _now) is null)
+            if (CertificateSources.StagingRejection(_settings, record, _now) is null)
                 AddOrder(record);
             else
-                WakeAt(record.Current!.NotAfter);
+                RequeueAt(record.Current!.NotAfter);
             return;
         }
-        WakeAt(record.Current!.RenewAt);
+        RequeueAt(record.Current!.RenewAt);
         if (record.Current.Origin != _settings.DirectoryUrl)
             return; // only the issuing CA has renewal information
         if (record.Current.RenewalCheckAt <= _now)
             RenewalChecks.Add(record);
         else
-            WakeAt(record.Current.RenewalCheckAt);
+            RequeueAt(record.Current.RenewalCheckAt);
     }
 
     /// <summary>An order waits during the backoff after a failure, and while its namespace is at the limit.</summary>
@@ -127,7 +127,7 @@ internal sealed class CertificatePlan
             _orders.Add(record);
         else
         {
-            WakeAt(_now + TimeSpan.FromMinutes(1));
+            RequeueAt(_now + TimeSpan.FromMinutes(1));
             var next = CertificateTransitions.AtOrderLimit(record, limit, _now);
             if (next != record)
                 Update(next);
@@ -137,13 +137,13 @@ internal sealed class CertificatePlan
     /// <summary>If the domain did not reach the gateway, the order may be retried before its backoff ends.</summary>
     private void WaitForRetry(DomainCertificate record)
     {
-        WakeAt(record.Failure!.RetryAt);
+        RequeueAt(record.Failure!.RetryAt);
         if (!record.Failure.IsUnreachable)
             return;
         DateTimeOffset? allowedAt =
             record.Attempts.Length >= MaxOrdersPerHour ? record.Attempts[^MaxOrdersPerHour].AddHours(1) : null;
         if (allowedAt > _now)
-            WakeAt(allowedAt);
+            RequeueAt(allowedAt);
         else
             Unreachable.Add(record);
     }
@@ -162,8 +162,8 @@ internal sealed class CertificatePlan
             .ThenByDescending(record => record.Current?.NotAfter))
         {
             var next = CertificateTransitions.Unused(old);
-            if (!hasNamespace && next.Spare is { } spare) // an ACME certificate that another source replaced
-                next = next with { Current = spare, Spare = null };
+            if (!hasNamespace && next.Standby is { } standby) // an ACME certificate that another source replaced
+                next = next with { Current = standby, Standby = null };
             var keepUntil = hasNamespace ? KeepUntil(next, kept < MaxUnused) : KeepOrphanUntil(next, kept < MaxUnused);
             if (keepUntil is null || keepUntil <= _now)
             {
@@ -171,7 +171,7 @@ internal sealed class CertificatePlan
                 continue;
             }
             kept++;
-            WakeAt(keepUntil);
+            RequeueAt(keepUntil);
             if (next != old)
                 Update(next);
         }
@@ -200,5 +200,5 @@ internal sealed class CertificatePlan
     private void Update(DomainCertificate record) =>
         Changes.Add(Change.Update(record with { Meta = record.Meta.Touched(_now) }));
 
-    private void WakeAt(DateTimeOffset? time) => DueAt = DueAt is null || time < DueAt ? time : DueAt;
+    private void RequeueAt(DateTimeOffset? time) => DueAt = DueAt is null || time < DueAt ? time : DueAt;
 }

@@ -4,7 +4,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 
 /// <summary>State transitions of a host's <see cref="DomainCertificate"/> record. A transition that changes nothing
 /// returns an equal record. While a host uses another source, such as a secret, its ACME certificate is kept in
-/// <see cref="DomainCertificate.Spare"/>, so switching back needs no new order. Pure.</summary>
+/// <see cref="DomainCertificate.Standby"/>, so switching back needs no new order. Pure.</summary>
 internal static class CertificateTransitions
 {
     private const int MaxOrderFailures = 3;
@@ -24,25 +24,25 @@ internal static class CertificateTransitions
 
     /// <summary>Applies the namespace and certificate source that the services request. Orders nothing.</summary>
     public static DomainCertificate Reconcile(
-        DomainCertificate record, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
+        DomainCertificate record, DesiredCertificate desired, AcmeSettings settings, DateTimeOffset now)
     {
-        if (record.Namespace != demand.Namespace)
-            record = Unused(record) with { Namespace = demand.Namespace, Failure = null, Attempts = [] };
+        if (record.Namespace != desired.Namespace)
+            record = Unused(record) with { Namespace = desired.Namespace, Failure = null, Attempts = [] };
         // Drop an ACME certificate that this namespace may not use. Another namespace may have ordered it.
-        if (CertificateSources.DnsRefusal(settings, record.Host, record.Namespace) is not null)
+        if (CertificateSources.DnsRejection(settings, record.Host, record.Namespace) is not null)
             record = record with
             {
                 Current = record.Current?.Source == CertificateSource.Acme ? null : record.Current,
-                Spare = null,
+                Standby = null,
                 Order = null,
             };
-        if (record.Source != demand.Source)
-            record = WithSource(record, demand.Source);
-        if (demand.Custom is { Certificate: { } custom })
+        if (record.Source != desired.Source)
+            record = WithSource(record, desired.Source);
+        if (desired.Custom is { Certificate: { } custom })
             return Issued(record, custom);
-        if (demand.Custom is not null)
-            return Blocked(record, demand.Custom.Problem!, now);
-        return demand.Source == CertificateSource.Acme ? ReconcileAcme(record, settings, now) : record;
+        if (desired.Custom is not null)
+            return Blocked(record, desired.Custom.Problem!, now);
+        return desired.Source == CertificateSource.Acme ? ReconcileAcme(record, settings, now) : record;
     }
 
     /// <summary>Clears the last failure, unless an unused host returns to ACME: recreating a service must not reset
@@ -56,23 +56,23 @@ internal static class CertificateTransitions
 
     private static DomainCertificate ReconcileAcme(DomainCertificate record, AcmeSettings settings, DateTimeOffset now)
     {
-        if (record.Spare is { } spare)
-            record = record with { Current = spare.NotAfter > now ? spare : record.Current, Spare = null };
+        if (record.Standby is { } standby)
+            record = record with { Current = standby.NotAfter > now ? standby : record.Current, Standby = null };
         if (record.Order is { } order && order.DirectoryUrl != settings.DirectoryUrl)
             record = record with { Order = null };
-        if (CertificateSources.AcmeRefusal(settings, record.Host, record.Namespace) is { } refusal)
-            return Blocked(record, refusal, now);
+        if (CertificateSources.AcmeRejection(settings, record.Host, record.Namespace) is { } rejection)
+            return Blocked(record, rejection, now);
         if (!NeedsOrder(record, settings, now))
             return record with { Failure = null };
-        var stagingRefusal = CertificateSources.StagingRefusal(settings, record, now);
-        return stagingRefusal is null ? record : Blocked(record, stagingRefusal, now);
+        var stagingRejection = CertificateSources.StagingRejection(settings, record, now);
+        return stagingRejection is null ? record : Blocked(record, stagingRejection, now);
     }
 
     /// <summary>Marks the host as unused, and drops a certificate and key that were copied from a secret.</summary>
     public static DomainCertificate Unused(DomainCertificate record)
     {
         if (record.Current?.Source == CertificateSource.Secret)
-            record = record with { Current = record.Spare, Spare = null };
+            record = record with { Current = record.Standby, Standby = null };
         var failure = record.Failure?.RetryAt is null ? null : record.Failure;
         return record with { Source = CertificateSource.None, IsRenewalRequested = false, Failure = failure };
     }
@@ -89,7 +89,7 @@ internal static class CertificateTransitions
     public static DomainCertificate Issued(DomainCertificate record, IssuedCertificate certificate) => record with
     {
         Current = certificate,
-        Spare = certificate.Source == CertificateSource.Acme ? null : SpareOf(record),
+        Standby = certificate.Source == CertificateSource.Acme ? null : StandbyOf(record),
         Order = null,
         Failure = null,
         IsRenewalRequested = false,
@@ -156,10 +156,10 @@ internal static class CertificateTransitions
     public static DomainCertificate Blocked(DomainCertificate record, string error, DateTimeOffset now) =>
         record.Failure?.Error == error ? record : record with { Failure = new() { Error = error, At = now } };
 
-    private static IssuedCertificate? SpareOf(DomainCertificate record) =>
+    private static IssuedCertificate? StandbyOf(DomainCertificate record) =>
         record.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
             ? record.Current
-            : record.Spare;
+            : record.Standby;
 
     private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
 

@@ -50,22 +50,22 @@ internal sealed partial class ImageLoop(
         }
     }
 
-    private async Task<NextStep> StepAsync(Dictionary<Job, Attempt> jobs, CancellationToken ct)
+    private async Task<Requeue> StepAsync(Dictionary<Job, Attempt> jobs, CancellationToken ct)
     {
         var state = store.Current;
-        var wanted = JobsOf(state);
+        var desired = JobsOf(state);
         foreach (var (job, attempt) in jobs)
         {
             if (attempt.Work.IsCompleted)
                 await attempt.Work; // an unexpected failure ends the loop
-            if (wanted.Contains(job))
+            if (desired.Contains(job))
                 continue;
             if (IsDue(job, attempt))
                 jobs.Remove(job);
             else if (job.IsCopy)
                 attempt.Unneeded.TrySetResult();
         }
-        StartDue(jobs, wanted, ct);
+        StartDue(jobs, desired, ct);
         if (jobs.Count > 0)
             return new(ScanInterval);
         var inputs = FeatureIndex.WithPushedImage(state).Any() ? InputsWithPushedImages : Inputs;
@@ -73,9 +73,9 @@ internal sealed partial class ImageLoop(
     }
 
     /// <summary>Jobs that have not run yet go first, then those that ended longest ago.</summary>
-    private void StartDue(Dictionary<Job, Attempt> jobs, HashSet<Job> wanted, CancellationToken ct)
+    private void StartDue(Dictionary<Job, Attempt> jobs, HashSet<Job> desired, CancellationToken ct)
     {
-        foreach (var kind in wanted.GroupBy(job => job.IsCopy))
+        foreach (var kind in desired.GroupBy(job => job.IsCopy))
         {
             var running = jobs.Count(pair => pair.Key.IsCopy == kind.Key && !pair.Value.Work.IsCompleted);
             var due = kind.Where(job => !jobs.TryGetValue(job, out var last) || IsDue(job, last))
@@ -97,10 +97,10 @@ internal sealed partial class ImageLoop(
         var failedPulls = state.Nodes.Values.Where(node => node.IsReady).SelectMany(node =>
             PeerImage.RequestedBy(node.Description).Select(pull => new Job(node.Id, pull.Image, pull.Service)));
         // Pushed images that are left on only one node, or only in the cluster backup.
-        var spares = ImageCatalog.NeededSpareCopies(state).Concat(ImageCatalog.NeededRestores(state)).Except(awaited)
+        var replications = ImageCatalog.NeededReplications(state).Concat(ImageCatalog.NeededRestores(state)).Except(awaited)
             .Select(need => new Job(need.Node, need.Image) { IsRedundant = true });
         var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsGarbageCollection).Select(node => new Job(node.Id, ""));
-        return [.. awaited.Select(need => new Job(need.Node, need.Image)), .. failedPulls, .. spares, .. prunes];
+        return [.. awaited.Select(need => new Job(need.Node, need.Image)), .. failedPulls, .. replications, .. prunes];
     }
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)

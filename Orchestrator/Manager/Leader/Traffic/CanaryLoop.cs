@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Leader.Traffic;
 internal sealed class CanaryLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
-    private static readonly NextStep Idle = new(OnChange: new TableSet(Table.Services).IsAffectedBy);
+    private static readonly Requeue Idle = new(OnChange: new TableSet(Table.Services).IsAffectedBy);
 
     private readonly WatchLoop _loop = new("canaries", store, time, log) { Debounce = TimeSpan.FromMilliseconds(250) };
     private Dictionary<UpdateKey, CanaryEvidence> _observed = [];

@@ -17,7 +17,7 @@ internal static class TrafficPoll
     /// <summary>Nodes of version 0.2 or earlier have no proxy.</summary>
     public static IEnumerable<Node> NodesOf(StateSnapshot state) => state.Nodes.Values.Where(node =>
         node is { Description.Networking: not null, Status.HasLeft: false }
-        && node.Description.Abilities.HasFlag(AgentAbilities.Gateway));
+        && node.Description.Capabilities.HasFlag(AgentCapabilities.Gateway));
 
     /// <summary>The pause between polls, which keeps a manager under 100 streams per second.</summary>
     public static TimeSpan Interval(StateSnapshot state) =>

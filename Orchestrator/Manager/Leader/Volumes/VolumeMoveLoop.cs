@@ -46,16 +46,16 @@ internal sealed class VolumeMoveLoop(
         }
     }
 
-    private async Task<NextStep> ReconcileAsync(CancellationToken ct)
+    private async Task<Requeue> ReconcileAsync(CancellationToken ct)
     {
         if (_nextStepEnd.IsCompleted)
             _nextStepEnd = _stepEnded.WaitAsync(ct);
         var hasActed = await AdvanceMovesAsync(ct);
         var moves = MoveRecords.AllIn(store.Current).ToList();
         if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
-            return new(DowntimeInterval, OnEnd: [_nextStepEnd]);
+            return new(DowntimeInterval, OnCompletion: [_nextStepEnd]);
         if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
-            return new(IdleInterval, OnEnd: [_nextStepEnd]);
+            return new(IdleInterval, OnCompletion: [_nextStepEnd]);
         return new(moves.Count > 0 ? ExpiryInterval : null, WatchedTables.IsAffectedBy);
     }
 

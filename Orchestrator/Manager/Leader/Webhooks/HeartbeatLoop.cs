@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>Sends heartbeats to external monitors, which alert when they stop. Runs on the leader.</summary>
-internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
+internal sealed partial class HeartbeatLoop(WebhookContext context, ILogger logger)
 {
     private static readonly TableSet Inputs = new(Table.Hooks);
 
@@ -26,29 +26,29 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
         }
     }
 
-    private async Task<NextStep> StepAsync(CancellationToken ct)
+    private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         foreach (var (id, ended) in _loops.Where(pair => pair.Value.IsCompleted).ToList())
         {
             _loops.Remove(id);
             await ended;
         }
-        foreach (var hook in context.Store.Current.Hooks.Values)
-            if (hook.Heartbeat is { } interval && !_loops.ContainsKey(hook.Id))
-                _loops[hook.Id] = CallAsync(hook, interval, ct);
-        return new(OnChange: Inputs.IsAffectedBy, OnEnd: _loops.Values);
+        foreach (var webhook in context.Store.Current.EventWebhooks.Values)
+            if (webhook.Heartbeat is { } interval && !_loops.ContainsKey(webhook.Id))
+                _loops[webhook.Id] = CallAsync(webhook, interval, ct);
+        return new(OnChange: Inputs.IsAffectedBy, OnCompletion: _loops.Values);
     }
 
     /// <summary>Runs until the webhook is removed.</summary>
-    private async Task CallAsync(Hook hook, TimeSpan interval, CancellationToken ct)
+    private async Task CallAsync(EventWebhook webhook, TimeSpan interval, CancellationToken ct)
     {
-        while (context.Store.Current.Hooks.ContainsKey(hook.Key))
+        while (context.Store.Current.EventWebhooks.ContainsKey(webhook.Key))
         {
             var start = context.Time.GetTimestamp();
-            var error = await TryCallAsync(hook, ct);
+            var error = await TryCallAsync(webhook, ct);
             if (error.Length > 0)
-                LogFailed(logger, hook.Name, error);
-            await RecordAsync(hook.Key, error, ct);
+                LogFailed(logger, webhook.Name, error);
+            await RecordAsync(webhook.Key, error, ct);
             var pause = error.Length > 0 && RetryDelay < interval ? RetryDelay : interval;
             var left = pause - context.Time.GetElapsedTime(start);
             await Task.Delay(left > TimeSpan.Zero ? left : TimeSpan.Zero, context.Time, ct);
@@ -58,17 +58,17 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
     /// <summary>Stores the error for <c>webhook ls</c>, but only when it changes.</summary>
     private async Task RecordAsync(string id, string error, CancellationToken ct)
     {
-        if (context.Store.Current.Hooks.GetValueOrDefault(id) is not { } hook
-            || (hook.Progress.Blocking?.Error ?? "") == error)
+        if (context.Store.Current.EventWebhooks.GetValueOrDefault(id) is not { } webhook
+            || (webhook.Progress.Blocking?.Error ?? "") == error)
             return;
         var now = context.Time.GetUtcNow();
-        var failure = error.Length == 0 ? null : new HookDelivery
+        var failure = error.Length == 0 ? null : new WebhookDelivery
         {
             Event = "cluster.heartbeat", Attempts = 1, FirstAttempt = now, LastAttempt = now, Error = error,
         };
         try
         {
-            var changed = hook with { Progress = hook.Progress with { Blocking = failure } };
+            var changed = webhook with { Progress = webhook.Progress with { Blocking = failure } };
             await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(changed)), ct);
         }
         catch (ProposalException)
@@ -78,7 +78,7 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
     }
 
     /// <returns>empty on success</returns>
-    private async Task<string> TryCallAsync(Hook hook, CancellationToken ct)
+    private async Task<string> TryCallAsync(EventWebhook webhook, CancellationToken ct)
     {
         try
         {
@@ -96,7 +96,7 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
             Subject = cluster.Value,
         };
         var id = string.Create(CultureInfo.InvariantCulture, $"heartbeat-{now.ToUnixTimeMilliseconds()}");
-        return (await context.Sender.SendAsync(hook, HookMessage.Of(heartbeat, cluster, id), ct)).Error;
+        return (await context.Sender.SendAsync(webhook, WebhookMessage.Of(heartbeat, cluster, id), ct)).Error;
     }
 
     [LoggerMessage(LogLevel.Warning, "the heartbeat of webhook {Name} was not delivered: {Error}")]

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>Delivers cluster events to webhooks on the leader. No webhook waits for another.</summary>
-internal sealed class HookLoop(HookContext context, ILogger logger)
+internal sealed class HookLoop(WebhookContext context, ILogger logger)
 {
     private readonly SortedDictionary<string, WebhookWorker> _workers = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _batches = new(StringComparer.Ordinal);
@@ -23,7 +23,7 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
         }
     }
 
-    private async Task<NextStep> StepAsync(CancellationToken ct)
+    private async Task<Requeue> StepAsync(CancellationToken ct)
     {
         foreach (var (id, batch) in _batches.Where(pair => pair.Value.IsCompleted).ToArray())
         {
@@ -31,26 +31,26 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
             await batch;
         }
         var state = context.Store.Current;
-        foreach (var (id, removed) in _workers.Where(pair => !state.Hooks.ContainsKey(pair.Key)).ToArray())
+        foreach (var (id, removed) in _workers.Where(pair => !state.EventWebhooks.ContainsKey(pair.Key)).ToArray())
             if (!_batches.ContainsKey(id) && _workers.Remove(id))
                 await removed.DisposeAsync();
         StartBatches(state, ct);
         var due = _workers.Where(worker => !_batches.ContainsKey(worker.Key)).Select(worker => worker.Value.Due).Min();
         return new(
-            due - context.Time.GetUtcNow(), change => _workers.Count > 0 || !change.Snapshot.Hooks.IsEmpty,
+            due - context.Time.GetUtcNow(), change => _workers.Count > 0 || !change.Snapshot.EventWebhooks.IsEmpty,
             _batches.Values);
     }
 
     private void StartBatches(StateSnapshot state, CancellationToken ct)
     {
-        foreach (var hook in state.Hooks.Values)
+        foreach (var webhook in state.EventWebhooks.Values)
         {
-            if (hook.Heartbeat is not null || _batches.ContainsKey(hook.Key))
+            if (webhook.Heartbeat is not null || _batches.ContainsKey(webhook.Key))
                 continue; // a heartbeat webhook gets no events, and each webhook has one batch in flight
-            if (!_workers.TryGetValue(hook.Key, out var worker))
-                _workers[hook.Key] = worker = new WebhookWorker(context);
-            if (worker.HasWork(hook, state))
-                _batches[hook.Key] = worker.RunBatchAsync(hook, state, ct);
+            if (!_workers.TryGetValue(webhook.Key, out var worker))
+                _workers[webhook.Key] = worker = new WebhookWorker(context);
+            if (worker.HasWork(webhook, state))
+                _batches[webhook.Key] = worker.RunBatchAsync(webhook, state, ct);
         }
     }
 }

@@ -27,7 +27,7 @@ internal sealed class NatsLink : IAsyncDisposable
             Name = "swarmnet",
             SocketConnectionFactory = _socket,
             ConnectTimeout = ConnectLimit,
-            RequestTimeout = 2 * HookSender.Timeout, // the caller's limit comes first
+            RequestTimeout = 2 * WebhookSender.Timeout, // the caller's limit comes first
             MaxReconnectRetry = 1,
             AuthOpts = new NatsAuthOpts
             {
@@ -55,7 +55,7 @@ internal sealed class NatsLink : IAsyncDisposable
     public async Task<byte[]?> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
     {
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var headers = new NatsHeaders { ["Nats-Msg-Id"] = id, ["Content-Type"] = HookMessage.ContentType };
+        var headers = new NatsHeaders { ["Nats-Msg-Id"] = id, ["Content-Type"] = WebhookMessage.ContentType };
         var bytes = NatsRawSerializer<byte[]>.Default;
         var reply = _connection.RequestAsync(subject, body, headers, bytes, bytes, cancellationToken: lifetime.Token)
             .AsTask().WaitAsync(lifetime.Token);

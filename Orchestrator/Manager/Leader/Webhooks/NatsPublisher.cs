@@ -8,28 +8,28 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 /// Publishes one webhook's events to JetStream, one at a time. A publish is a request that the stream acknowledges, so
 /// the client's core package is enough. Any exception of the client is a failed attempt: none may stop the leader.
 /// </summary>
-internal sealed class NatsPublisher(Hook webhook, HookSender sender, TimeProvider time) : IAsyncDisposable
+internal sealed class NatsPublisher(EventWebhook webhook, WebhookSender sender, TimeProvider time) : IAsyncDisposable
 {
     /// <summary>JetStream's error codes for a message and for headers above the stream's limit.</summary>
     private const int MessageTooLarge = 10054, HeadersTooLarge = 10097;
 
-    private static readonly HookResult NotAnAcknowledgement =
-        HookResult.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
+    private static readonly WebhookResult NotAnAcknowledgement =
+        WebhookResult.Outage("a subscriber responded instead of a JetStream stream: use a subject of a stream");
 
     private readonly ImmutableArray<Uri> _servers = NatsAddress.Servers(webhook.Url);
     private NatsLink? _connection;
     private int _serverIndex;
 
-    public async Task<HookResult> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
+    public async Task<WebhookResult> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
     {
-        var message = HookMessage.Of(evt, cluster);
+        var message = WebhookMessage.Of(evt, cluster);
         var subject = $"{webhook.Nats!.Subject}.{evt.Type}.{evt.Action}";
         // The deduplication ID. Webhooks may share a stream, and a cluster restored from a backup reuses event IDs.
         var id = $"{webhook.Id}:{message.Id}:{evt.At.ToUnixTimeMilliseconds()}";
         if (_connection is { IsOpen: false })
             await DisposeAsync();
         if (_connection is null && await ConnectAsync(ct) is { } failure)
-            return HookResult.Outage(failure);
+            return WebhookResult.Outage(failure);
         var result = await RequestAsync(subject, id, message.Body, ct);
         if (result.IsOutage) // a failure of the receiver, not of this event
         {
@@ -48,7 +48,7 @@ internal sealed class NatsPublisher(Hook webhook, HookSender sender, TimeProvide
         _connection = null;
     }
 
-    internal static HookResult ReadAcknowledgement(byte[]? reply)
+    internal static WebhookResult ReadAcknowledgement(byte[]? reply)
     {
         try
         {
@@ -56,13 +56,13 @@ internal sealed class NatsPublisher(Hook webhook, HookSender sender, TimeProvide
             var root = document.RootElement;
             if (!root.TryGetProperty("error", out var error))
                 return root.TryGetProperty("stream", out _) && root.TryGetProperty("seq", out _)
-                    ? new HookResult(0, "") // accepted: there is no HTTP status and no error
+                    ? new WebhookResult(0, "") // accepted: there is no HTTP status and no error
                     : NotAnAcknowledgement;
             var description = error.GetProperty("description").GetString();
             return error.TryGetProperty("err_code", out var code)
                 && code.GetInt32() is MessageTooLarge or HeadersTooLarge
-                ? new HookResult(0, "the event is too large for the stream: raise the stream's max_msg_size")
-                : HookResult.Outage($"the stream did not store the event: {description}");
+                ? new WebhookResult(0, "the event is too large for the stream: raise the stream's max_msg_size")
+                : WebhookResult.Outage($"the stream did not store the event: {description}");
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException
             or FormatException)
@@ -105,10 +105,10 @@ internal sealed class NatsPublisher(Hook webhook, HookSender sender, TimeProvide
         return $"cannot connect to {string.Join("; ", errors)}";
     }
 
-    private async Task<HookResult> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
+    private async Task<WebhookResult> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
     {
         var link = _connection!;
-        using var limit = new CancellationTokenSource(HookSender.Timeout, time);
+        using var limit = new CancellationTokenSource(WebhookSender.Timeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
@@ -116,18 +116,18 @@ internal sealed class NatsPublisher(Hook webhook, HookSender sender, TimeProvide
         }
         catch (NatsNoRespondersException)
         {
-            return HookResult.Outage($"no JetStream stream matches the subject {subject}, or the stream is "
+            return WebhookResult.Outage($"no JetStream stream matches the subject {subject}, or the stream is "
                 + $"unavailable: create a stream with the subject {webhook.Nats!.Subject}.>");
         }
         catch (NatsPayloadTooLargeException)
         {
-            return new HookResult(
+            return new WebhookResult(
                 0, $"the event ({body.Length} bytes) is too large for the server: raise the server's max_payload");
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            return HookResult.Outage(link.Failure ?? (limit.IsCancellationRequested
-                ? $"no acknowledgement within {HookSender.Timeout.Seconds} s: check that a JetStream stream without "
+            return WebhookResult.Outage(link.Failure ?? (limit.IsCancellationRequested
+                ? $"no acknowledgement within {WebhookSender.Timeout.Seconds} s: check that a JetStream stream without "
                     + $"no_ack matches the subject {subject}"
                 : e.GetBaseException().Message));
         }

@@ -19,7 +19,7 @@ internal static class SlackMessage
 
     private const int MaxErrorCode = 64;
 
-    public static HookMessage Of(ClusterEvent entry)
+    public static WebhookMessage Of(ClusterEvent entry)
     {
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))
@@ -33,7 +33,7 @@ internal static class SlackMessage
             json.WriteBoolean("unfurl_media", false);
             json.WriteEndObject();
         }
-        return new HookMessage($"{entry.Cursor}", body.WrittenSpan.ToArray());
+        return new WebhookMessage($"{entry.Cursor}", body.WrittenSpan.ToArray());
     }
 
     /// <summary>Slack names the cause in the body, such as <c>channel_is_archived</c>.</summary>

@@ -108,6 +108,6 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         return _response.IsSuccessStatusCode
             ? await _response.Content.ReadAsStreamAsync(ct)
             : throw new IOException(
-                $"the manager at {leader} refused the request: {await RefusalText.ReadAsync(_response, ct)}");
+                $"the manager at {leader} refused the request: {await ErrorBody.ReadAsync(_response, ct)}");
     }
 }

@@ -4,21 +4,21 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal static class GatewayFilter
 {
     /// <inheritdoc cref="NetworkDiff.Between"/>
-    public static NetworkSet For(NodeId node, RouteView sent, RouteView now)
+    public static NetworkUpdate For(NodeId node, RouteView sent, RouteView now)
     {
-        var set = NetworkDiff.Between(sent, now);
+        var update = NetworkDiff.Between(sent, now);
         var wasExcluded = sent.Routes.Gateway.Excluded.Contains(node);
         var isExcluded = now.Routes.Gateway.Excluded.Contains(node);
         if (wasExcluded != isExcluded)
         {
             var all = NetworkDiff.Between(RouteView.Empty, now);
-            set = set with { Services = all.Services, Certificates = all.Certificates, RemovedCertificates = [] };
+            update = update with { Services = all.Services, Certificates = all.Certificates, RemovedCertificates = [] };
         }
         if (!isExcluded)
-            return set;
-        return set with
+            return update;
+        return update with
         {
-            Services = [.. set.Services.Select(WithoutDomains)],
+            Services = [.. update.Services.Select(WithoutDomains)],
             Certificates = [],
             RemovedCertificates = wasExcluded ? [] : [.. sent.Routes.Gateway.Certificates.Keys],
         };

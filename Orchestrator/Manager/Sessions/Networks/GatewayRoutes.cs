@@ -28,7 +28,7 @@ internal sealed record GatewayRoutes
     private SortedMap<string> ServicesByInput { get; init; } = SortedMap<string>.Empty;
 
     /// <summary>The service's index key prefixes: one for having any domain, and one per host and secret.</summary>
-    public static ImmutableArray<string> InputsOf(Service service, HttpService? http) =>
+    public static ImmutableArray<string> IndexPrefixesOf(Service service, HttpService? http) =>
         http is not { Routes.IsEmpty: false } ? [] :
         [
             AnyDomainKey,
@@ -62,12 +62,12 @@ internal sealed record GatewayRoutes
             var (old, now) = (service.Before ?? ServiceRoutes.None, service.After ?? ServiceRoutes.None);
             if (!old.Certificates.SequenceEqual(now.Certificates))
                 hosts.UnionWith(old.Certificates.Concat(now.Certificates).Select(certificate => certificate.Host));
-            if (old.Inputs.SequenceEqual(now.Inputs))
+            if (old.IndexPrefixes.SequenceEqual(now.IndexPrefixes))
                 continue;
             isIndexSame = false;
-            foreach (var input in old.Inputs)
+            foreach (var input in old.IndexPrefixes)
                 index.Remove(input + service.Key);
-            foreach (var input in now.Inputs)
+            foreach (var input in now.IndexPrefixes)
                 index[input + service.Key] = service.Key;
         }
         var next = isIndexSame ? this : this with { ServicesByInput = index.ToImmutable() };

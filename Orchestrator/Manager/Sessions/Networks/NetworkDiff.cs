@@ -13,7 +13,7 @@ internal sealed record RouteView(Routes Routes, ImmutableArray<NetworkId> Networ
 internal static class NetworkDiff
 {
     /// <returns>the changes to send, without the session's sequence numbers</returns>
-    public static NetworkSet Between(RouteView sent, RouteView now)
+    public static NetworkUpdate Between(RouteView sent, RouteView now)
     {
         var (services, tasks) = (new Rows<RoutedService>(), new Rows<RoutedTask>());
         foreach (var service in ChangedServices(sent, now))
@@ -36,7 +36,7 @@ internal static class NetworkDiff
         var (old, gateway) = (sent.Routes.Gateway, now.Routes.Gateway);
         var certificates = new Rows<ServedCertificate>();
         certificates.AddRange(MapDifference.Between(old.Certificates, gateway.Certificates));
-        return new NetworkSet
+        return new NetworkUpdate
         {
             DataPort = now.Routes.DataPort,
             Nodes = nodes.Put,
@@ -57,9 +57,9 @@ internal static class NetworkDiff
     }
 
     /// <summary>Version 0.2 has no proxy, and would store the private keys and passwords unencrypted.</summary>
-    public static NetworkSet WithoutGateway(NetworkSet set) => set with
+    public static NetworkUpdate WithoutGateway(NetworkUpdate update) => update with
     {
-        Services = [.. set.Services.Select(service => service.Http is null ? service : service with { Http = null })],
+        Services = [.. update.Services.Select(service => service.Http is null ? service : service with { Http = null })],
         Proxy = null,
         Certificates = [],
         RemovedCertificates = [],

@@ -28,12 +28,12 @@ internal sealed class RouteChanges
         // When an HTTP route moves, its former owner serves it until the new owner is ready.
         if (_services.Count > 0)
             _services.UnionWith(
-                RouteClaims.ServicesWithPrefix(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
+                RouteIndexKeys.ServicesWithPrefix(after, RouteIndexKeys.OnFormerRoutes).Select(service => service.Key));
         // Tasks of earlier revisions keep their HTTP paths, unless an update of another service takes them over.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
             _services.UnionWith(
-                RouteClaims.ServicesWithPrefix(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
+                RouteIndexKeys.ServicesWithPrefix(after, RouteIndexKeys.OnEarlierRules).Select(service => service.Key));
         // Services whose allow-list, authentication server or error pages changed through another object.
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
@@ -117,7 +117,7 @@ internal sealed class RouteChanges
 
     private static bool HasSameRouting(ServiceTask before, ServiceTask after) =>
         before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
-        && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
+        && ServiceRoutes.IsReady(before) == ServiceRoutes.IsReady(after)
         && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
         && ServiceRoutes.ShouldRun(before) == ServiceRoutes.ShouldRun(after)
         && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)

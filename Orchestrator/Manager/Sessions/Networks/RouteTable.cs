@@ -24,7 +24,7 @@ internal sealed record RouteTable
     public ulong Version { get; private init; }
 
     /// <summary>The domains that are moving between services, by service id.</summary>
-    public SortedMap<DomainHandover> Handovers { get; private init; } = SortedMap<DomainHandover>.Empty;
+    public SortedMap<DomainCutover> Cutovers { get; private init; } = SortedMap<DomainCutover>.Empty;
 
     /// <summary>The networks that each node's tasks are on, by node ID.</summary>
     private SortedMap<ImmutableArray<NetworkId>> NetworksByNode { get; init; } =
@@ -42,9 +42,9 @@ internal sealed record RouteTable
     }
 
     /// <summary>Whether the task of a removed service still serves its domains, until a new owner takes them.</summary>
-    public bool ServesDuringHandover(TaskId id) => !Handovers.IsEmpty && State.Task(id) is { ServiceId: var service }
+    public bool ServesDuringCutover(TaskId id) => !Cutovers.IsEmpty && State.Task(id) is { ServiceId: var service }
         && State.Service(service) is null
-        && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { Serves: true };
+        && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { IsReady: true };
 
     /// <summary>Builds the table for a later state. The cost is proportional to the changes.</summary>
     /// <param name="now">null disables handovers</param>
@@ -53,11 +53,11 @@ internal sealed record RouteTable
         var changes = new RouteChanges(State, state);
         var networks = Update(Routes.Networks, changes.Networks, id => ToRouted(state.Network(new(id))));
         changes.AddServices(Routes.Gateway.AffectedBy(State, state));
-        changes.AddServices(Handovers.Keys); // a handover can end without a change to its service
-        var handovers = now is null ? Empty.Handovers : DomainHandover.After(this, changes.Services, state, now.Value);
-        var services = Update(Routes.Services, changes.Services, id => handovers.TryGetValue(id, out var handover)
-            ? ServiceRoutes.DuringHandover(
-                handover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
+        changes.AddServices(Cutovers.Keys); // a handover can end without a change to its service
+        var cutovers = now is null ? Empty.Cutovers : DomainCutover.After(this, changes.Services, state, now.Value);
+        var services = Update(Routes.Services, changes.Services, id => cutovers.TryGetValue(id, out var cutover)
+            ? ServiceRoutes.DuringCutover(
+                cutover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
             : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id)));
         var routes = new Routes
         {
@@ -79,7 +79,7 @@ internal sealed record RouteTable
             State = state,
             Routes = isSame ? Routes : routes,
             Version = isSame ? Version : Version + 1,
-            Handovers = handovers,
+            Cutovers = cutovers,
             NetworksByNode = NetworksByNodeAfter(state, changes.NodesWithChangedNetworks),
             Attachable = ReferenceEquals(networks, Routes.Networks)
                 ? Attachable
@@ -164,7 +164,7 @@ internal sealed record RouteTable
                 Addresses = [container.Address],
                 Name = container.Names.FirstOrDefault(""),
                 Aliases = [.. container.Names.Skip(1)],
-                Serves = true,
+                IsReady = true,
             }
             : null;
 

@@ -31,8 +31,8 @@ internal sealed record ServiceRoutes
 
     public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
 
-    /// <inheritdoc cref="GatewayRoutes.InputsOf"/>
-    public ImmutableArray<string> Inputs { get; private init; } = [];
+    /// <inheritdoc cref="GatewayRoutes.IndexPrefixesOf"/>
+    public ImmutableArray<string> IndexPrefixes { get; private init; } = [];
 
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
     private bool IsClusterWide { get; init; }
@@ -42,14 +42,14 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id); // null once the service is removed
-        var enforced = stored is null ? null : ServedSpecs.Of(state, stored); // with the gateway rules of old tasks
+        var enforced = stored is null ? null : EffectiveSpecs.Of(state, stored); // with the gateway rules of old tasks
         var reachable = stored ?? RemovalOrder.StillServing(state, id); // a removed service may still have dependents
         var routed = reachable is null ? null : ToRoutedService(state, reachable, enforced ?? reachable);
         if (routed is null && state.TasksOf(id).IsEmpty)
             return null;
         var hasDomain = routed?.Http is { Routes.IsEmpty: false };
         var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, enforced, routed);
-        var noneIsReady = !state.TasksOf(id).Values.Any(task => ServesOnLiveNode(state, task));
+        var noneIsReady = !state.TasksOf(id).Values.Any(task => IsReadyOnLiveNode(state, task));
         if (routed is not null && enforced is not null && noneIsReady)
             routed = WithoutServingTask(state, enforced, routed);
         var (tasks, networks, tasksNeedAllNodes) = RoutedTasksOf(state, id, stored, enforced, noneIsReady);
@@ -63,13 +63,13 @@ internal sealed record ServiceRoutes
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsClusterWide = isClusterWide || tasksNeedAllNodes,
             Certificates = hasDomain ? ServedCertificates.Of(state, enforced!) : [],
-            Inputs = enforced is null ? [] : GatewayRoutes.InputsOf(enforced, routed?.Http),
+            IndexPrefixes = enforced is null ? [] : GatewayRoutes.IndexPrefixesOf(enforced, routed?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
 
-    private static bool ServesOnLiveNode(StateSnapshot state, ServiceTask task) =>
-        Serves(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node));
+    private static bool IsReadyOnLiveNode(StateSnapshot state, ServiceTask task) =>
+        IsReady(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node));
 
     private static (List<RoutedTask> Tasks, SortedSet<string> Networks, bool NeedAllNodes) RoutedTasksOf(
         StateSnapshot state, ServiceId id, Service? stored, Service? service, bool noneIsReady)
@@ -86,8 +86,8 @@ internal sealed record ServiceRoutes
                 continue;
             if (fallbacks.Contains(task.Id))
                 routed = routed with { IsFallback = true };
-            else if (routed.Serves && !noneIsReady && awaitingMinReady.Contains(task.Id))
-                routed = routed with { Serves = false, AwaitsMinReady = true };
+            else if (routed.IsReady && !noneIsReady && awaitingMinReady.Contains(task.Id))
+                routed = routed with { IsReady = false, AwaitsMinReady = true };
             tasks.Add(task.IsIsolated ? Isolated(routed) : SlotPorts.Restrict(routed, service));
             networks.UnionWith(routed.Addresses.Select(address => address.Network.Value));
             needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
@@ -96,11 +96,11 @@ internal sealed record ServiceRoutes
     }
 
     /// <summary>Like <see cref="Of"/>, but avoids downtime while a domain moves from one service to another.</summary>
-    public static ServiceRoutes DuringHandover(
-        DomainHandover handover, StateSnapshot state, ServiceId id, ServiceRoutes before)
+    public static ServiceRoutes DuringCutover(
+        DomainCutover cutover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
-        if (!handover.HasNewOwner)
+        if (!cutover.HasNewOwner)
             next = next.WithDomainsOf(before, state);
         else if (next.Service is { Http: { } http } routed) // proxies queue requests while the new owner starts
         {
@@ -147,7 +147,7 @@ internal sealed record ServiceRoutes
                 http.Routes.IsEmpty ? Tasks : ReuseUnchanged(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
             IsClusterWide = true,
             Certificates = before.Certificates,
-            Inputs = before.Inputs,
+            IndexPrefixes = before.IndexPrefixes,
         };
 
         RoutedTask WithPreviousPort(RoutedTask task)
@@ -155,10 +155,10 @@ internal sealed record ServiceRoutes
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
             // The tasks of a removed service serve its domains until the handover ends.
-            var isRetained = state.Service(routed.Id) is null && known.Serves && state.Task(task.Id)!.Status.IsServing;
+            var isRetained = state.Service(routed.Id) is null && known.IsReady && state.Task(task.Id)!.Status.IsServing;
             return task with
             {
-                HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, Serves = task.Serves || isRetained,
+                HttpPort = known.HttpPort > 0 ? known.HttpPort : task.HttpPort, IsReady = task.IsReady || isRetained,
             };
         }
     }
@@ -206,8 +206,8 @@ internal sealed record ServiceRoutes
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            Serves = noneIsReady ? IsLastResort(state, task, service) : ServesOnLiveNode(state, task),
-            IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
+            IsReady = noneIsReady ? IsLastResort(state, task, service) : IsReadyOnLiveNode(state, task),
+            IsSuspended = MayResume(task) && !IsReady(task) && !task.Status.AwaitsLongRequest,
             IsTakingOver = noneIsReady && IsTakingOver(task),
             Ports = service is null || service.TemplateRevision == task.Revision
                 ? []
@@ -218,10 +218,10 @@ internal sealed record ServiceRoutes
     /// <summary>A down node may still forward packets, so its irreplaceable tasks keep their routes.</summary>
     private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool noneIsReady) =>
         RouteChanges.MayCarryTraffic(node)
-        && ((noneIsReady && Serves(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
+        && ((noneIsReady && IsReady(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
 
     private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? service) =>
-        Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service);
+        IsReady(task) || MayResume(task) || ServesUntilItStops(state, task, service);
 
     /// <summary>During a planned interruption, a task that delays its stop for a long request keeps accepting other
     /// requests. They would otherwise be queued until the long request ends.</summary>
@@ -232,7 +232,7 @@ internal sealed record ServiceRoutes
     /// <summary>A task that restores a database dump keeps its outgoing routes, but clients cannot find it.</summary>
     private static RoutedTask Isolated(RoutedTask routed) => routed with
     {
-        Name = $"isolated-{routed.Id}", Aliases = [], Serves = false, IsDesired = false, IsTakingOver = false,
+        Name = $"isolated-{routed.Id}", Aliases = [], IsReady = false, IsDesired = false, IsTakingOver = false,
     };
 
     /// <summary>The task has local data or writes to shared storage, so no other task can substitute for it.</summary>
@@ -271,7 +271,7 @@ internal sealed record ServiceRoutes
         }
     }
 
-    public static bool Serves(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
+    public static bool IsReady(ServiceTask task) => task.Status.IsServing && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
     /// <summary>The task is suspended, for example for a backup. Its node may resume it at a time when no manager is
@@ -336,7 +336,7 @@ internal sealed record ServiceRoutes
     }
 
     private static bool AreEqual(RoutedTask left, RoutedTask right) =>
-        left.Serves == right.Serves && left.Node == right.Node && left.Name == right.Name
+        left.IsReady == right.IsReady && left.Node == right.Node && left.Name == right.Name
         && left.IsTakingOver == right.IsTakingOver && left.IsFallback == right.IsFallback
         && left.AwaitsMinReady == right.AwaitsMinReady
         && left.HttpPort == right.HttpPort && left.Revision == right.Revision && left.IsSuspended == right.IsSuspended
@@ -347,5 +347,5 @@ internal sealed record ServiceRoutes
     private bool IsSameAs(ServiceRoutes right) =>
         ReferenceEquals(Service, right.Service) && ReferenceEquals(Tasks, right.Tasks)
         && IsClusterWide == right.IsClusterWide && Networks.AsSpan().SequenceEqual(right.Networks.AsSpan())
-        && Inputs.SequenceEqual(right.Inputs) && Certificates.SequenceEqual(right.Certificates);
+        && IndexPrefixes.SequenceEqual(right.IndexPrefixes) && Certificates.SequenceEqual(right.Certificates);
 }

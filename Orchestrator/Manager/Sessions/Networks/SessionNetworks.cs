@@ -1,7 +1,7 @@
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>Sends one node the changes of the cluster's route table, and tracks which version it has applied.</summary>
-/// <remarks>Each update is a numbered <see cref="NetworkSet"/>: first the full state, then deltas.</remarks>
+/// <remarks>Each update is a numbered <see cref="NetworkUpdate"/>: first the full state, then deltas.</remarks>
 internal sealed class SessionNetworks
 {
     private readonly Lock _gate = new();
@@ -29,18 +29,18 @@ internal sealed class SessionNetworks
             return _number > 0 && _comparedVersion < table.Version;
     }
 
-    /// <param name="hasGateway">its agent reports <see cref="AgentAbilities.Gateway"/></param>
+    /// <param name="hasGateway">its agent reports <see cref="AgentCapabilities.Gateway"/></param>
     /// <returns>the next update; null if there is nothing to send</returns>
-    public NetworkSet? Next(RouteTable table, Node self, bool hasGateway = true)
+    public NetworkUpdate? Next(RouteTable table, Node self, bool hasGateway = true)
     {
         lock (_gate)
         {
             var next = new RouteView(table.Routes, table.NetworksFor(self.Id));
             var isFirst = _number == 0;
-            var set = GatewayFilter.For(self.Id, _view, next);
+            var update = GatewayFilter.For(self.Id, _view, next);
             if (!hasGateway)
-                set = NetworkDiff.WithoutGateway(set);
-            var mustSend = isFirst || !set.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
+                update = NetworkDiff.WithoutGateway(update);
+            var mustSend = isFirst || !update.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
             (_view, _comparedVersion) = (next, table.Version);
             if (mustSend)
                 _sent.Enqueue(new SentUpdate(++_number, table.Version));
@@ -48,7 +48,7 @@ internal sealed class SessionNetworks
                 _appliedVersion = table.Version;
             if (!mustSend)
                 return null;
-            return set with { Complete = isFirst, AppliesTo = _number - 1, ResultsIn = _number, Self = self.Number };
+            return update with { Complete = isFirst, AppliesTo = _number - 1, ResultsIn = _number, Self = self.Number };
         }
     }
 

@@ -15,12 +15,12 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     private const int MaxNames = 256;
 
     /// <summary>Allocates an address. A repeated request returns the same one, and may update the names.</summary>
-    /// <exception cref="RefusedException">with a message for the engine's user</exception>
+    /// <exception cref="RejectedException">with a message for the engine's user</exception>
     public async Task<AssignedNetwork> AttachAsync(NodeId node, AttachRequest request, CancellationToken ct)
     {
         var endpoint = request.Endpoint;
         if (endpoint.Length is 0 or > MaxEndpointLength || !endpoint.All(char.IsAsciiLetterOrDigit))
-            throw Refused(StatusCodes.Status400BadRequest, "the container's network endpoint ID is not valid");
+            throw Rejected(StatusCodes.Status400BadRequest, "the container's network endpoint ID is not valid");
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var state = context.Store.Current;
@@ -28,16 +28,16 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
             if (state.Containers.GetValueOrDefault(endpoint) is { } known)
             {
                 if (known.NodeId != node || known.Address.Network != network.Id)
-                    throw Refused(
+                    throw Rejected(
                         StatusCodes.Status409Conflict, $"endpoint {endpoint} already belongs to another container");
                 if (await TrySetNamesAsync(state, known, request.Names, ct))
                     return Assigned(network, known.Address);
                 continue;
             }
             if (!request.Names.IsEmpty) // names are sent only for an endpoint that already has an address
-                throw Refused(StatusCodes.Status409Conflict, "the container has left the network");
+                throw Rejected(StatusCodes.Status409Conflict, "the container has left the network");
             if (!FreeAddress.TryFind(state, network, endpoint, out var address))
-                throw Refused(
+                throw Rejected(
                     StatusCodes.Status409Conflict, $"network {network.Spec.Name} has no address left: remove "
                     + "containers or services from it, or use one with a larger subnet");
             var container = new AttachedContainer
@@ -91,8 +91,8 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
     {
         if (state.Node(node) is null)
             throw Admission.Removed(node);
-        var network = state.Network(id) ?? throw Refused(StatusCodes.Status409Conflict, "this network was removed");
-        return network.Spec.Attachable ? network : throw Refused(
+        var network = state.Network(id) ?? throw Rejected(StatusCodes.Status409Conflict, "this network was removed");
+        return network.Spec.Attachable ? network : throw Rejected(
             StatusCodes.Status409Conflict,
             $"network {network.Spec.Name} is not attachable: only service tasks can use it");
     }
@@ -104,9 +104,9 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
         if (names.IsEmpty || names.SequenceEqual(container.Names))
             return true;
         if (state.Format < Formats.Volumes)
-            throw Refused(StatusCodes.Status409Conflict, "a manager runs an older version of swarmnet: upgrade it");
+            throw Rejected(StatusCodes.Status409Conflict, "a manager runs an older version of swarmnet: upgrade it");
         if (names.Length > MaxNames || names.Any(string.IsNullOrEmpty))
-            throw Refused(StatusCodes.Status400BadRequest, $"a container may have up to {MaxNames} non-empty names");
+            throw Rejected(StatusCodes.Status400BadRequest, $"a container may have up to {MaxNames} non-empty names");
         var named = Change.Update(container with { Names = names });
         return (await context.Proposer.ProposeAsync(Transaction.Of(named), ct)).Accepted;
     }
@@ -116,10 +116,10 @@ internal sealed partial class StandaloneAddresses(DispatchingContext context, IL
         Network = RouteTable.ToRouted(network)!, Address = address.Address, Address6 = address.Address6,
     };
 
-    private static RefusedException Refused(int status, string message) => new(status, message);
+    private static RejectedException Rejected(int status, string message) => new(status, message);
 
-    private static RefusedException Busy() =>
-        Refused(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
+    private static RejectedException Busy() =>
+        Rejected(StatusCodes.Status503ServiceUnavailable, "the cluster's networks keep changing: try again");
 
     [LoggerMessage(LogLevel.Information, "Detached {Count} containers of lost nodes from their networks")]
     private static partial void LogReleased(ILogger logger, int count);

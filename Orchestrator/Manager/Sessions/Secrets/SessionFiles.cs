@@ -19,7 +19,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
     /// <param name="hasDrivers">the agent supports secret drivers; version 0.2 would see an empty secret</param>
-    public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool hasDrivers = false)
+    public ImmutableArray<SecretOrConfigSet> Next(StateSnapshot state, NodeId node, bool hasDrivers = false)
     {
         var tasks = state.TasksOn(node);
         if (ReferenceEquals(tasks, _tasks) || (_known.IsEmpty && state.Secrets.IsEmpty && state.Configs.IsEmpty))
@@ -31,17 +31,17 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
         var removed = _known.Except(needed.Select(file => file.Id));
         var missing = needed.Where(file => !_known.Contains(file.Id)).ToList();
         _known = [.. needed.Select(file => file.Id)];
-        var frames = ImmutableArray.CreateBuilder<TaskFileSet>();
+        var frames = ImmutableArray.CreateBuilder<SecretOrConfigSet>();
         if (!removed.IsEmpty)
-            frames.Add(new TaskFileSet { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] });
+            frames.Add(new SecretOrConfigSet { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] });
         foreach (var chunk in missing.Chunk(MaxPerFrame))
-            frames.Add(new TaskFileSet { Put = [.. chunk.Select(ContentOf)] });
+            frames.Add(new SecretOrConfigSet { Put = [.. chunk.Select(ContentOf)] });
         return frames.ToImmutable();
     }
 
     private static bool NeedsFiles(ServiceTask task) =>
         AssignmentDiff.IsAssigned(task) && !task.Status.State.IsTerminal();
 
-    private static TaskFileContent ContentOf(TaskFile file) =>
+    private static SecretOrConfigContent ContentOf(SecretOrConfig file) =>
         new() { Id = file.Id, Data = file.Data, IsTemplate = file.IsTemplate, Driver = file.Driver?.Name ?? "" };
 }

@@ -18,7 +18,7 @@ internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action 
 
     /// <param name="state">the agent has been sent the tasks of this state</param>
     /// <returns>the results that have arrived since the last call</returns>
-    public IEnumerable<TaskFileSet> Next(StateSnapshot state)
+    public IEnumerable<SecretOrConfigSet> Next(StateSnapshot state)
     {
         var tasks = state.TasksOn(node);
         if (!ReferenceEquals(tasks, _tasks))
@@ -29,7 +29,7 @@ internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action 
         var results = new List<ProvidedSecret>();
         while (_results.TryDequeue(out var result))
             results.Add(result);
-        return results.Chunk(MaxPerFrame).Select(chunk => new TaskFileSet { Provided = [.. chunk] });
+        return results.Chunk(MaxPerFrame).Select(chunk => new SecretOrConfigSet { Provided = [.. chunk] });
     }
 
     public async ValueTask DisposeAsync()

@@ -47,7 +47,7 @@ internal static class AssignedVolumes
 
     public static ImmutableArray<VolumeRemoval> RemovalsOn(StateSnapshot state, NodeId node) =>
     [
-        .. state.VolumesOn(node).Where(volume => volume is { Removal.Length: > 0, IsTombstone: false })
-            .Select(volume => new VolumeRemoval { Id = volume.Removal, Volume = VolumeReference.To(volume) }),
+        .. state.VolumesOn(node).Where(volume => volume is { RemovalId.Length: > 0, IsTombstone: false })
+            .Select(volume => new VolumeRemoval { Id = volume.RemovalId, Volume = VolumeReference.To(volume) }),
     ];
 }

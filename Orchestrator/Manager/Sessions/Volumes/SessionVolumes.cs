@@ -18,7 +18,7 @@ internal sealed class SessionVolumes(NodeId node)
         var volumes = state.VolumesByNode.GetValueOrDefault(node.Value);
         var isUnchanged = ReferenceEquals(volumes, _lastVolumes) && ReferenceEquals(description, _lastDescription)
             && state.Format == _lastFormat;
-        if (!description.Abilities.HasFlag(AgentAbilities.Volumes) || isUnchanged)
+        if (!description.Capabilities.HasFlag(AgentCapabilities.Volumes) || isUnchanged)
             return null;
         (_lastVolumes, _lastDescription, _lastFormat) = (volumes, description, state.Format);
         var message = new VolumeRemovalSet

@@ -18,13 +18,13 @@ internal static class VolumeIdentities
     public static ImmutableArray<VolumeIdentityUpdate> UpdatesFor(
         StateSnapshot state, NodeId node, NodeDescription reported)
     {
-        if (state.Format < Formats.DataSafety || !reported.Abilities.HasFlag(AgentAbilities.DataSafety))
+        if (state.Format < Formats.DataSafety || !reported.Capabilities.HasFlag(AgentCapabilities.DataSafety))
             return [];
         var stored = (reported.Volumes?.Volumes ?? []).ToLookup(volume => volume.Name, volume => volume.Identity);
         return
         [
             .. from copy in state.VolumesOn(node)
-               where copy.Removal.Length == 0 // no removal is pending
+               where copy.RemovalId.Length == 0 // no removal is pending
                let identity = Signed(state, VolumeIdentity.Of(copy))
                where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault())
                where copy.Lock is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
@@ -34,7 +34,7 @@ internal static class VolumeIdentities
                    Identity = identity with
                    {
                        Successor = SuccessorOf(state, copy),
-                       Fork = state.Cluster?.Forks.LastOrDefault()?.Id, // the ID of the last cluster restore
+                       RestoreId = state.Cluster?.Restores.LastOrDefault()?.Id, // the ID of the last cluster restore
                    },
                },
         ];
@@ -53,7 +53,7 @@ internal static class VolumeIdentities
         {
             if (volume.Identity is not { } identity || state.Format < Formats.DataSafety)
                 return null;
-            if (identity.Fork is not null && state.Format < Formats.Version05)
+            if (identity.RestoreId is not null && state.Format < Formats.Version05)
                 return null;
             var successor = UnknownSuccessorOf(state, identity);
             var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
@@ -94,7 +94,7 @@ internal static class VolumeIdentities
     private static VolumeIdentity Signed(StateSnapshot state, VolumeIdentity identity) => identity with
     {
         Signature = TagSignature.Sign(state.Cluster, string.Join(
-            '\n', "volume identity", identity.Id, identity.Name, identity.Origin, identity.Generation,
+            '\n', "volume identity", identity.Id, identity.Name, identity.StoredDataId, identity.Generation,
             identity.IsStale, identity.IsIncomplete, identity.IsPerNode, string.Join(' ', identity.Slots))),
     };
 }

@@ -21,9 +21,9 @@ internal static class HistoryEndpoint
     private static async Task RespondAsync(HttpContext http, HistoryStore? history, Func<PeerIdentity, bool> isManager)
     {
         if (history is null)
-            throw new RefusedException(StatusCodes.Status503ServiceUnavailable, "this manager is not ready yet");
+            throw new RejectedException(StatusCodes.Status503ServiceUnavailable, "this manager is not ready yet");
         if (!isManager(ClusterCall.PeerOf(http)))
-            throw new RefusedException(StatusCodes.Status403Forbidden, "only managers may copy the usage history");
+            throw new RejectedException(StatusCodes.Status403Forbidden, "only managers may copy the usage history");
         var body = await ClusterCall.ReadAsync(http, HistoryExchange.MaxRequestBytes, http.RequestAborted);
         await HistoryExchange.RespondAsync(
             history, RecordSerializer.Deserialize<HistoryRequest>(body), http.Response.Body, http.RequestAborted);

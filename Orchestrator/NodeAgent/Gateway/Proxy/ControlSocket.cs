@@ -23,7 +23,7 @@ internal sealed class ControlSocket : IDisposable
     }
 
     /// <summary>Takes over connections on which the daemon watches for requests that need a scale from zero.</summary>
-    public DemandFeed? Demand { get; set; }
+    public ActivationFeed? Activations { get; set; }
 
     /// <summary>Completes when cancelled.</summary>
     public async Task RunAsync(Func<ProxyRequest, ProxyReport> respond, TimeProvider time, CancellationToken ct)
@@ -55,7 +55,7 @@ internal sealed class ControlSocket : IDisposable
 
             // Leaves the thread that polls all sockets, which applying a large configuration would stall.
             await Task.Yield();
-            if (request is { WatchesDemand: true } && Demand is { } feed)
+            if (request is { WatchesActivations: true } && Activations is { } feed)
             {
                 await feed.ReplaceAsync(stream);
                 isHandedOver = true;

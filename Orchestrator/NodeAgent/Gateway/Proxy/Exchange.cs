@@ -61,7 +61,7 @@ internal sealed class Exchange
     public string? User { get; set; }
 
     /// <summary>The headers and cookies from a forward authentication service; null without one.</summary>
-    public Approval? Approval { get; set; }
+    public AuthResult? Approval { get; set; }
 
     /// <summary>0 for the inferred port of each task.</summary>
     public int Port => Route?.Spec.Port ?? Alias?.TargetPort ?? Connection.Destination!.Port;

@@ -28,8 +28,8 @@ internal static class GatewayRequests
     private static async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange, HeldRequests queue)
     {
         var rules = exchange.Route!.Rules;
-        if (rules.BasicAuth is { } basic && await basic.AuthenticateAsync(exchange) is { } refusal)
-            return refusal;
+        if (rules.BasicAuth is { } basic && await basic.AuthenticateAsync(exchange) is { } rejection)
+            return rejection;
         return rules.ForwardAuth is { } forward ? await forward.AuthenticateAsync(exchange, queue) : null;
     }
 

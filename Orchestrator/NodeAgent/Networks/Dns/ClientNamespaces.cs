@@ -7,9 +7,9 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <summary>Maps the address of each DNS client to the network namespace from which its queries are forwarded. Each
 /// entry is a symbolic link named <c>OWNER@ADDRESS@HASH</c>. Its target is the namespace's path or inode, and HASH is
 /// the hash of that target. The links are in a tmpfs, so they outlive the daemon and the DNS helper process.</summary>
-internal sealed class ClientNamespaces(string namesFile)
+internal sealed class ClientNamespaces(string dnsTableFile)
 {
-    private readonly string _directory = namesFile + ".namespaces";
+    private readonly string _directory = dnsTableFile + ".namespaces";
 
     /// <summary>Caches the <c>/proc</c> path of each process task's namespace, by the task's address.</summary>
     private readonly ConcurrentDictionary<IPAddress, string> _cachedPaths = new();

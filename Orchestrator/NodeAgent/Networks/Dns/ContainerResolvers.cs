@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Installs and removes the nftables rules that send a container's DNS queries to the cluster's DNS.</summary>
 internal sealed class ContainerResolvers(
-    NetworkPrograms programs, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
+    NetworkTools tools, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
 {
     /// <summary>Much shorter than the time that the engine takes to start a standalone container's process.</summary>
     private static readonly TimeSpan StandalonePoll = TimeSpan.FromMilliseconds(2);
@@ -30,7 +30,7 @@ internal sealed class ContainerResolvers(
             namespaces.Add(endpoint, attachment.Address, netnsPath);
         var rules = ResolverRedirect.Add(attachment.Address, attachment.Gateway);
         if (Exists(netnsPath))
-            await programs.RunAsync(netnsPath, ResolverRedirect.Command, rules, ct);
+            await tools.RunAsync(netnsPath, ResolverRedirect.Command, rules, ct);
         else
             work.Track(InstallLaterAsync(
                 endpoint, netnsPath, rules, client is { IsGuest: true } ? StandalonePoll : TaskPoll));
@@ -43,7 +43,7 @@ internal sealed class ContainerResolvers(
             return;
         try
         {
-            await programs.RunAsync(left.Path, ResolverRedirect.Command, ResolverRedirect.Remove(left.Address), ct);
+            await tools.RunAsync(left.Path, ResolverRedirect.Command, ResolverRedirect.Remove(left.Address), ct);
         }
         catch (NetworkException)
         {
@@ -59,7 +59,7 @@ internal sealed class ContainerResolvers(
             && time.GetElapsedTime(start) < NamespaceTimeout)
             await Task.Delay(poll, time, CancellationToken.None);
         if (_endpointsAwaitingNamespace.TryRemove(endpoint, out _))
-            await programs.RunAsync(netnsPath, ResolverRedirect.Command, rules, CancellationToken.None);
+            await tools.RunAsync(netnsPath, ResolverRedirect.Command, rules, CancellationToken.None);
     }
 
     /// <summary>The engine creates an empty file, then mounts the namespace on it.</summary>

@@ -6,9 +6,9 @@ internal static class DnsTables
 {
     /// <param name="view">the cluster's networks, services and tasks, as the managers last sent them</param>
     /// <param name="networks">the networks of this node's tasks; those of the Docker engine are skipped</param>
-    /// <param name="joining">tasks that this node has prepared, which the view may not list yet</param>
+    /// <param name="prepared">tasks that this node has prepared, which the view may not list yet</param>
     internal static DnsTable Of(
-        NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> joining)
+        NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> prepared)
     {
         var local = networks.Where(network => network.EngineDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
@@ -25,20 +25,20 @@ internal static class DnsTables
                 Namespace = network.IsShared || network.Ingress ? null : Namespaces.FromStored(network.Namespace),
                 ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
             };
-        AddClients(table, view, local, shared, joining);
+        AddClients(table, view, local, shared, prepared);
         return table;
     }
 
     private static void AddClients(
         DnsTable table, NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, SharedNetworkNames shared,
-        IEnumerable<TaskNetworks> joining)
+        IEnumerable<TaskNetworks> prepared)
     {
         // Prefer the node's own upstream DNS settings for a task, because managers of version 0.2 send none.
-        var upstreams = joining.ToDictionary(task => task.Task, task => UpstreamsOf(
+        var upstreams = prepared.ToDictionary(task => task.Task, task => UpstreamsOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.EngineDriver.Length > 0),
             task.IsStandalone));
         var ownServices = new OwnServices(view, local);
-        foreach (var task in joining)
+        foreach (var task in prepared)
         {
             var addresses = task.Addresses.ToArray();
             AddClient(addresses, stack: "", ns: null, task.IsStandalone, upstreams[task.Task]);
@@ -161,7 +161,7 @@ internal static class DnsTables
     {
         var taskIps = tasks.Where(pair => IsListed(service, pair.Task)).Select(pair => pair.Address).ToArray();
         var isVirtual = endpoint.Address.Length > 0; // Docker's endpoint mode vip, as opposed to dnsrr
-        var isUnready = isVirtual && !tasks.Any(pair => pair.Task.Serves);
+        var isUnready = isVirtual && !tasks.Any(pair => pair.Task.IsReady);
         var vip = new NetworkAddress { Network = network.Id, Address = endpoint.Address, Address6 = endpoint.Address6 };
         var addresses = isVirtual
             ? ToDnsAddresses(isUnready ? [] : [vip], network, isVirtual: true)
@@ -181,7 +181,7 @@ internal static class DnsTables
     /// <summary>Whether DNS lists the task's address. It lists ready tasks, or one starting task while none is ready.
     /// With publishNotReadyAddresses, it lists every task that should be running.</summary>
     private static bool IsListed(RoutedService service, RoutedTask task) =>
-        task.Serves || task.Id == service.Starting || (service.PublishesNotReady && task.IsDesired);
+        task.IsReady || task.Id == service.Starting || (service.PublishesNotReady && task.IsDesired);
 
     private static void AddHostNames(
         Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
@@ -226,7 +226,7 @@ internal static class DnsTables
     }
 
     /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
-    internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsDesired ? 1 : 2;
+    internal static int Rank(RoutedTask task) => task.IsReady ? 0 : task.IsDesired ? 1 : 2;
 
     internal static NamedAddresses ToDnsAddresses(
         IEnumerable<NetworkAddress> addresses, RoutedNetwork network, bool isVirtual = false, bool isTask = false) =>

@@ -15,7 +15,7 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
     {
         if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service)
             return null;
-        if (!service.IsSingle && (service.PublishesNotReady || _tasks[service.Id].Any(task => task.Serves)))
+        if (!service.IsSingle && (service.PublishesNotReady || _tasks[service.Id].Any(task => task.IsReady)))
             return null; // the ordinary records already list replicas
         var peers = _tasks[service.Id].Where(task => task.IsDesired).Take(service.IsSingle ? 0 : MaxPeers)
             .SelectMany(task => task.Addresses);

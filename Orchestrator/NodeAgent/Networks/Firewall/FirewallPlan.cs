@@ -30,13 +30,13 @@ internal static partial class FirewallPlan
     {
         var forward = RulesOf(listing, Forward);
         var position = InsertPosition(forward);
-        var wanted = ForwardRules(listing, isIpv6);
-        foreach (var rule in wanted.Except(forward.Skip(position)))
+        var desired = ForwardRules(listing, isIpv6);
+        foreach (var rule in desired.Except(forward.Skip(position)))
             yield return $"-I {Forward} {position + 1} {rule}";
 
         // -D deletes the first match, which is the misplaced one.
         foreach (var (index, rule) in forward.Index())
-            if (OwnRules.Contains(rule) && (index < position || !wanted.Contains(rule)))
+            if (OwnRules.Contains(rule) && (index < position || !desired.Contains(rule)))
                 yield return $"-D {Forward} {rule}";
         foreach (var accept in RulesOf(listing, DockerUser).Where(AcceptRules.Contains))
             yield return $"-D {DockerUser} {accept}";

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>Opens iptables for overlay traffic: Docker and ufw drop forwarded packets, and ufw incoming ones.</summary>
-internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings settings)
+internal sealed class HostFirewall(NetworkTools tools, NodeNetworkSettings settings)
 {
     /// <summary>Both programs print this for rules that were written with nft.</summary>
     private const string NftOnlyMessage = "use 'nft' tool";
@@ -46,7 +46,7 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
     {
         foreach (var program in InstalledPrograms())
             foreach (var command in plan(program, await RulesAsync(program, ct)))
-                await programs.RunAsync(settings.HostNetns, [program, "-w", .. command.Split(' ')], "", ct);
+                await tools.RunAsync(settings.HostNetns, [program, "-w", .. command.Split(' ')], "", ct);
     }
 
     /// <returns>empty for a firewall that was written with nft, which its administrator must open</returns>
@@ -54,7 +54,7 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
     {
         try
         {
-            return (await programs.RunAsync(settings.HostNetns, [program, "-w", "-S"], "", ct)).Split('\n');
+            return (await tools.RunAsync(settings.HostNetns, [program, "-w", "-S"], "", ct)).Split('\n');
         }
         catch (NetworkException e) when (e.Message.Contains(NftOnlyMessage, StringComparison.Ordinal))
         {

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// The nftables filter is saved in a file on tmpfs, which lasts until a reboot, like the sysctl. The file tells a
 /// restarted daemon that swarmnet enabled forwarding, not the host's administrator.
 /// </remarks>
-internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettings settings)
+internal sealed class HostForwarding(NetworkTools tools, NodeNetworkSettings settings)
 {
     private const string Table = "swarmnet_forward";
 
@@ -39,7 +39,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
                 await File.WriteAllTextAsync(file, await FilterAsync(family, ct), ct);
             }
             if (File.Exists(file))
-                await programs.RunAsync(settings.HostNetns, ["nft", "-f", file], "", ct);
+                await tools.RunAsync(settings.HostNetns, ["nft", "-f", file], "", ct);
             if (isOff)
                 await ShellAsync($"{(family == Ipv6 ? KeepAcceptingRa : "")}\necho 1 >{family.Sysctl}", ct);
         }
@@ -55,7 +55,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
                 || await ShellAsync(ListBridges(family), ct) is not [])
                 continue;
             await ShellAsync($"echo 0 >{family.Sysctl}", ct);
-            await programs.RunAsync(
+            await tools.RunAsync(
                 settings.HostNetns, ["nft", "-f", "-"],
                 $"add table {family.Name} {Table}\ndelete table {family.Name} {Table}\n", ct);
             File.Delete(FileOf(family));
@@ -113,7 +113,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         settings.MemoryDirectory, $"forward-{family.Name}-{StableHash.Of(settings.DataDirectory):x16}");
 
     private async Task<string[]> ShellAsync(string script, CancellationToken ct) =>
-        (await programs.RunAsync(settings.HostNetns, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
+        (await tools.RunAsync(settings.HostNetns, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
             .Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
     /// <param name="Name">the family's name in nftables</param>

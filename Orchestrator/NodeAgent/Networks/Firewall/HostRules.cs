@@ -101,9 +101,9 @@ internal static class HostRules
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.Block));
 
     private static string TrustedSources(bool isIpv6) =>
-        string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSource));
+        string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSnatAddress));
 
-    /// <summary>Rules to append to <see cref="Render"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
+    /// <summary>Rules to append to <see cref="Render"/>. See <see cref="UplinkRange.TrustedSnatAddress"/>.</summary>
     /// <param name="ports">the gateway's ports</param>
     internal static string RenderTrustedProxyRules(
         ProxySettings? gateway, ImmutableArray<uint> ports, UplinkRange range4, UplinkRange range6)
@@ -116,7 +116,7 @@ internal static class HostRules
             let ip = range.IsIpv6 ? "ip6" : "ip"
             select $"insert rule {Table} leave oifname \"sn0\" {ip} saddr {IPNetwork.Parse(trusted)} fib saddr type "
                 + $"local ct status dnat tcp dport {{ {string.Join(", ", ports)} }} "
-                + $"snat {ip} to {range.TrustedSource}\n");
+                + $"snat {ip} to {range.TrustedSnatAddress}\n");
     }
 
     /// <param name="onAllAddresses">ports published on every host address: the set <c>ports</c></param>

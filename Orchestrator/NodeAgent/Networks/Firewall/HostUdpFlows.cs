@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// Deletes the host's conntrack entries that contradict its published UDP ports. NAT is decided by a flow's first
 /// datagram, so a sender that never pauses would not notice that a port was published or withdrawn.
 /// </summary>
-internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings settings)
+internal sealed class HostUdpFlows(NetworkTools tools, NodeNetworkSettings settings)
 {
     /// <summary>The published ports and exceptions for which the conntrack table was last cleaned.</summary>
     private HashSet<LocalPortKey> _published = [];
@@ -25,9 +25,9 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
         if (ports.SetEquals(_published) && exceptions.SetEquals(_excepted) && (!rulesWereLost || ports.Count == 0))
             return;
         var hostAddresses = HostDevice.Read(
-            await programs.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
+            await tools.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
             .SelectMany(device => device.Addresses).ToHashSet();
-        var table = new Conntrack(programs, settings.HostNetns);
+        var table = new Conntrack(tools, settings.HostNetns);
         foreach (var family in Conntrack.Families(settings.HasIpv6))
             await table.DeleteMatchingAsync(
                 family,

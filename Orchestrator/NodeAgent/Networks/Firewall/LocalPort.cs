@@ -45,11 +45,11 @@ internal sealed record LocalPortPlan(
     /// <param name="tasks">if several request the same port, the first one gets it</param>
     internal LocalPortPlan Next(ImmutableArray<PublishedTask> tasks)
     {
-        var wanted = tasks.SelectMany(task => task.Ports, (task, port) => (Task: task, Port: port))
+        var desired = tasks.SelectMany(task => task.Ports, (task, port) => (Task: task, Port: port))
             .Where(pair => pair.Port is { Mode: PublishMode.Host, Published: > 0 })
             .DistinctBy(pair => KeyOf(pair.Port)).ToArray();
-        var routerIpByHostIp = AssignRouterIps([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
-        var byHasRouterIp = wanted
+        var routerIpByHostIp = AssignRouterIps([.. desired.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
+        var byHasRouterIp = desired
             .ToLookup(pair => AddressOf(pair.Port) is not { } address || routerIpByHostIp.ContainsKey(address));
         return new LocalPortPlan(
             [.. byHasRouterIp[true].Select(pair => Create(pair.Task, pair.Port, routerIpByHostIp))], routerIpByHostIp,
@@ -81,9 +81,9 @@ internal sealed record LocalPortPlan(
         foreach (var address in addresses.Where(address => !routerIpByHostIp.ContainsKey(address))
             .OrderBy(address => $"{address}", StringComparer.Ordinal))
         {
-            var first = (int)(StableHash.Of($"{address}") % OverlayAddresses.EntryLimit);
-            var free = Enumerable.Range(first, OverlayAddresses.EntryLimit)
-                .Select(index => OverlayAddresses.Entry(index % OverlayAddresses.EntryLimit, address.AddressFamily))
+            var first = (int)(StableHash.Of($"{address}") % OverlayAddresses.MaxDnatTargets);
+            var free = Enumerable.Range(first, OverlayAddresses.MaxDnatTargets)
+                .Select(index => OverlayAddresses.DnatTarget(index % OverlayAddresses.MaxDnatTargets, address.AddressFamily))
                 .FirstOrDefault(taken.Add);
             if (free is not null)
                 routerIpByHostIp = routerIpByHostIp.Add(address, free);

@@ -19,7 +19,7 @@ public sealed class Helper
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(8);
 
     private readonly HelperOptions _options;
-    private readonly HelperRecord _self;
+    private readonly HelperPidFile _self;
     private readonly TimeProvider _time;
     private readonly HelperLog _log;
     private readonly HelperWork _work;
@@ -27,7 +27,7 @@ public sealed class Helper
     private Helper(HelperOptions options, string configHash, TimeProvider time)
     {
         _options = options;
-        _self = HelperRecord.Current(configHash);
+        _self = HelperPidFile.Current(configHash);
         _time = time;
         _log = new HelperLog(options.LogFile, time);
         _work = new HelperWork(_log);
@@ -62,9 +62,9 @@ public sealed class Helper
             end.CancelSoon();
         });
 
-        var dnsTable = new HelperFile<DnsTable>(_options.NamesFile, new DnsTable(), DnsTable.Read, _log);
+        var dnsTable = new HelperFile<DnsTable>(_options.DnsTableFile, new DnsTable(), DnsTable.Read, _log);
         var dns = CreateDnsServer(dnsTable);
-        using var connector = new Connector(new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
+        using var connector = new Connector(new NetworkTools(_time), _options.Router, Environment.ProcessId);
         using (var datagrams = HelperSockets.OpenDns(_options.Router, SocketType.Dgram))
         using (var streams = HelperSockets.OpenDns(_options.Router, SocketType.Stream))
         using (var plugin = _options.Plugin.Length > 0 ? HelperSockets.OpenPlugin(_options.Plugin) : null)
@@ -80,8 +80,8 @@ public sealed class Helper
                 loops.Add(
                     new PluginServer(PluginHandlers(connector, dnsTable), _work, _time).RunAsync(plugin, end.Token));
             // The previous helper is stopped only now that this one listens.
-            await HelperLauncher.StopAsync(HelperRecord.Load(_options.RecordFile), _time);
-            _self.Save(_options.RecordFile);
+            await HelperLauncher.StopAsync(HelperPidFile.Load(_options.PidFile), _time);
+            _self.Save(_options.PidFile);
             _log.Write("serves");
             ready();
             if (_options.ProxyDirectory.Length > 0)
@@ -107,7 +107,7 @@ public sealed class Helper
             ? new HelperFile<DnsConfig>(HostDns.EnginePath(_options.Resolvers), new(), HostDns.ReadEngine, _log)
             : null;
         var upstreams = new DnsUpstreams(new DnsForwarder(servers, random, _time), engine);
-        var namespaces = new ClientNamespaces(_options.NamesFile);
+        var namespaces = new ClientNamespaces(_options.DnsTableFile);
         return new(sender => DnsOrigin.Of(dnsTable.Current, sender, namespaces.Find), upstreams, _work, random, _time);
     }
 
@@ -115,18 +115,18 @@ public sealed class Helper
     private async Task UntilReplacedAsync(CancellationToken ct)
     {
         using var timer = new PeriodicTimer(CheckInterval, _time);
-        HelperRecord? current;
+        HelperPidFile? current;
         do
         {
             await Task.WhenAny(timer.WaitForNextTickAsync(ct).AsTask());
-            current = HelperRecord.Load(_options.RecordFile);
+            current = HelperPidFile.Load(_options.PidFile);
         }
         while (!ct.IsCancellationRequested
-            && (current == _self || (current is null && File.Exists(_options.RecordFile))));
+            && (current == _self || (current is null && File.Exists(_options.PidFile))));
     }
 
     private PluginCalls PluginHandlers(Connector connector, HelperFile<DnsTable> dnsTable) => new(
         connector, dnsTable, new AttachSocketClient(_options.AttachSocket, _work, _time),
-        new ContainerResolvers(new NetworkPrograms(_time), new ClientNamespaces(_options.NamesFile), _work, _time),
+        new ContainerResolvers(new NetworkTools(_time), new ClientNamespaces(_options.DnsTableFile), _work, _time),
         _log);
 }

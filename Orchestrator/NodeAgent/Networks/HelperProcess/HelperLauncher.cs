@@ -21,26 +21,26 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     {
         // A recreated router has a new inode, and needs new sockets.
         var hash = $"{StableHash.Of($"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}"):x16}";
-        if (HelperRecord.Load(options.RecordFile) is { IsRunning: true } record && record.ConfigHash == hash
+        if (HelperPidFile.Load(options.PidFile) is { IsRunning: true } record && record.ConfigHash == hash
             && (options.Plugin.Length == 0 || File.Exists(options.Plugin)))
             return;
         ct.ThrowIfCancellationRequested();
         Directory.CreateDirectory(options.Directory);
         var (_, error) = await new DetachedProgram(binary, options.Arguments(hash), Settings).StartAsync("", time);
-        if (HelperRecord.Load(options.RecordFile) is not { IsRunning: true } started || started.ConfigHash != hash)
+        if (HelperPidFile.Load(options.PidFile) is not { IsRunning: true } started || started.ConfigHash != hash)
             throw new NetworkException($"the network helper failed to start: {error}");
     }
 
     /// <summary>Stops the helper, if there is one, when the node leaves its cluster.</summary>
     public async Task StopAsync()
     {
-        await StopAsync(HelperRecord.Load(options.RecordFile), time);
-        foreach (var left in new[] { options.RecordFile, options.Plugin }.Where(File.Exists))
+        await StopAsync(HelperPidFile.Load(options.PidFile), time);
+        foreach (var left in new[] { options.PidFile, options.Plugin }.Where(File.Exists))
             File.Delete(left);
     }
 
     /// <summary>Lets the helper finish its pending requests, and kills it after a timeout.</summary>
-    internal static async Task StopAsync(HelperRecord? helper, TimeProvider time)
+    internal static async Task StopAsync(HelperPidFile? helper, TimeProvider time)
     {
         if (helper is not { IsRunning: true } || helper.Pid == Environment.ProcessId)
             return;

@@ -4,12 +4,12 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>Options of the process that serves DNS and the Docker network plugin. All paths are absolute.</summary>
 /// <param name="Directory">the daemon's network directory, which holds the helper's files</param>
-/// <param name="NamesFile">a <see cref="DnsTable"/></param>
+/// <param name="DnsTableFile">a <see cref="DnsTable"/></param>
 /// <param name="Router">the network namespace in which DNS is served</param>
 /// <param name="Plugin">the socket of the Docker network plugin; empty if there is no engine</param>
 /// <param name="Resolvers">the host's resolv.conf</param>
 public sealed record HelperOptions(
-    string Directory, string NamesFile, string Router, string Plugin, string Resolvers)
+    string Directory, string DnsTableFile, string Router, string Plugin, string Resolvers)
 {
     public const string Command = "network-helper";
     public const string AttachSocketFile = "attach.sock";
@@ -20,14 +20,14 @@ public sealed record HelperOptions(
     /// <summary>The socket on which the daemon serves standalone containers' join and leave requests.</summary>
     public string AttachSocket => Path.Combine(Directory, AttachSocketFile);
 
-    internal string RecordFile => Path.Combine(Directory, "helper");
+    internal string PidFile => Path.Combine(Directory, "helper");
 
     internal string LogFile => Path.Combine(Directory, "helper.log");
 
-    /// <param name="configHash">see <see cref="HelperRecord.ConfigHash"/></param>
+    /// <param name="configHash">see <see cref="HelperPidFile.ConfigHash"/></param>
     internal ImmutableArray<string> Arguments(string configHash) =>
     [
-        Command, Directory, $"--names={NamesFile}", $"--router={Router}", $"--plugin={Plugin}",
+        Command, Directory, $"--names={DnsTableFile}", $"--router={Router}", $"--plugin={Plugin}",
         $"--resolvers={Resolvers}", $"--proxy={ProxyDirectory}", $"--kind={configHash}",
     ];
 
@@ -43,7 +43,7 @@ public sealed record HelperOptions(
                 ProxyDirectory = Option("--proxy="),
             }
             : null;
-        return options is { NamesFile.Length: > 0, Router.Length: > 0, Resolvers.Length: > 0 } ? options : null;
+        return options is { DnsTableFile.Length: > 0, Router.Length: > 0, Resolvers.Length: > 0 } ? options : null;
 
         string Option(string name) => arguments
             .FirstOrDefault(argument => argument.StartsWith(name, StringComparison.Ordinal))?[name.Length..] ?? "";

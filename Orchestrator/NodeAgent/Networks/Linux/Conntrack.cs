@@ -6,14 +6,14 @@ namespace Orchestrator.NodeAgent.Networks.Linux;
 
 /// <summary>A namespace's connection tracking table. Kernel errors throw <see cref="NetworkException"/>.</summary>
 /// <param name="netns">the path of the network namespace; empty for the current one</param>
-internal sealed class Conntrack(NetworkPrograms programs, string netns)
+internal sealed class Conntrack(NetworkTools tools, string netns)
 {
     internal static string[] Families(bool hasIpv6) => hasIpv6 ? ["ipv4", "ipv6"] : ["ipv4"];
 
     /// <summary>Each call walks all connections of the host, in every namespace.</summary>
     internal async Task<Flow[]> ListAsync(string family, CancellationToken ct) =>
     [
-        .. (await programs.RunAsync(netns, ["conntrack", "-L", "-f", family], "", ct))
+        .. (await tools.RunAsync(netns, ["conntrack", "-L", "-f", family], "", ct))
             .Split('\n').Select(Flow.Parse).OfType<Flow>(),
     ];
 
@@ -64,7 +64,7 @@ internal sealed class Conntrack(NetworkPrograms programs, string netns)
         foreach (var selection in selections.Distinct())
             try
             {
-                await programs.RunAsync(netns, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
+                await tools.RunAsync(netns, ["conntrack", "-D", "-f", family, .. selection.Split(' ')], "", ct);
             }
             catch (NetworkException)
             {

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 /// (see <see cref="ShapingDevices"/>), and the task's interfaces redirect their packets to it. This class redirects
 /// existing interfaces; <see cref="Connector"/> redirects new ones. Not thread-safe.</summary>
 /// <param name="router">path of the node's network namespace for overlay traffic</param>
-internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
+internal sealed class BandwidthShaper(NetworkTools tools, string router)
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
@@ -118,7 +118,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     {
         try
         {
-            await programs.RunAsync(router, ShapingDevices.Tc, commands, ct);
+            await tools.RunAsync(router, ShapingDevices.Tc, commands, ct);
         }
         catch (NetworkException)
         {
@@ -132,7 +132,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     private async Task RequireSupportAsync(CancellationToken ct)
     {
         if (!_isSupported
-            && (await programs.RunAsync("", KernelFeatureCheck, "", ct)).Trim() is { Length: > 0 } missing)
+            && (await tools.RunAsync("", KernelFeatureCheck, "", ct)).Trim() is { Length: > 0 } missing)
             throw new NetworkException($"this host lacks {missing}");
         _isSupported = true;
     }
@@ -140,13 +140,13 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     private async Task RunAsync(ImmutableArray<string> command, IEnumerable<string> lines, CancellationToken ct)
     {
         if (string.Concat(lines) is { Length: > 0 } input)
-            await programs.RunAsync(router, command, input, ct);
+            await tools.RunAsync(router, command, input, ct);
     }
 
     /// <returns>the router's <c>ifb</c> devices, and by interface name, the address of the connected task</returns>
     private async Task<(List<string> Devices, Dictionary<string, IPAddress> Interfaces)> ListAsync(CancellationToken ct)
     {
-        using var links = JsonDocument.Parse(await programs.RunAsync(router, ["ip", "-j", "link", "show"], "", ct));
+        using var links = JsonDocument.Parse(await tools.RunAsync(router, ["ip", "-j", "link", "show"], "", ct));
         var (devices, interfaces) = (new List<string>(), new Dictionary<string, IPAddress>(StringComparer.Ordinal));
         foreach (var link in links.RootElement.EnumerateArray())
         {

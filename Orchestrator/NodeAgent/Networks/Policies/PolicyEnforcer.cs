@@ -6,9 +6,9 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>Enforces the caller allow-lists and bandwidth limits of this node's tasks. Not thread-safe.</summary>
 /// <param name="router">path of the network namespace that routes the traffic of this node's tasks</param>
-internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string router, ILogger logger)
+internal sealed partial class PolicyEnforcer(NetworkTools tools, string router, ILogger logger)
 {
-    private readonly BandwidthShaper _shaper = new(programs, router);
+    private readonly BandwidthShaper _shaper = new(tools, router);
 
     /// <summary>The nftables rules that were last applied; null if unknown.</summary>
     private CallerFilter? _applied;
@@ -26,7 +26,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
     /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
     /// <param name="isUnknown">the router's current rules are unknown, so all are applied again</param>
     /// <exception cref="NetworkException">the allow-lists cannot be applied, so no task may start</exception>
-    internal async Task FilterAsync(NetworkIntent desired, bool isUnknown, CancellationToken ct)
+    internal async Task FilterAsync(DesiredNetworkState desired, bool isUnknown, CancellationToken ct)
     {
         if (isUnknown)
         {
@@ -39,7 +39,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
         var changes = filter.ChangesSince(_applied);
         _applied = null;
         if (changes.Length > 0)
-            await programs.RunAsync(router, ["nft", "-f", "-"], changes, ct);
+            await tools.RunAsync(router, ["nft", "-f", "-"], changes, ct);
         _applied = filter;
     }
 

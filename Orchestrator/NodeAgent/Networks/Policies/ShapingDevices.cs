@@ -51,12 +51,12 @@ internal readonly record struct ShapingDevices(string Key)
 
     /// <summary>Applies the task's limits, if it has any, to its new interface.</summary>
     /// <param name="router">path of the router's network namespace</param>
-    internal async Task AttachAsync(NetworkPrograms programs, string router, string link, CancellationToken ct)
+    internal async Task AttachAsync(NetworkTools tools, string router, string link, CancellationToken ct)
     {
         string[] names = [In, Out];
         NamespaceThread.Run(router, () => names = Array.FindAll(names, name => LibC.if_nametoindex(name) != 0));
         if (names.Length > 0)
-            await programs.RunAsync(router, Tc, Redirect(link, names.Contains), ct);
+            await tools.RunAsync(router, Tc, Redirect(link, names.Contains), ct);
     }
 
     /// <summary>ARP bypasses the queue, so that a saturated task does not lose its gateway.</summary>

@@ -14,7 +14,7 @@ internal sealed record TaskWithPolicy(
 
     /// <summary>Finds the local tasks with a policy in the network state that the managers last sent. Pure.</summary>
     /// <param name="previous">the last result, from which the tasks of a removed service keep their policy</param>
-    internal static ImmutableArray<TaskWithPolicy> AllOf(NetworkIntent desired, ImmutableArray<TaskWithPolicy> previous)
+    internal static ImmutableArray<TaskWithPolicy> AllOf(DesiredNetworkState desired, ImmutableArray<TaskWithPolicy> previous)
     {
         var view = desired.View;
         if (previous.IsEmpty && view.Services.Values.All(service => service.Policy is null))
@@ -29,7 +29,7 @@ internal sealed record TaskWithPolicy(
         }
 
         // A task that this node has set up, but that the managers' state does not list, keeps its last policy.
-        var unlisted = desired.Joining.Values
+        var unlisted = desired.PreparedTasks.Values
             .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
             .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
             .OfType<TaskWithPolicy>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();

@@ -8,14 +8,14 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// to the same task, and a client that only waits for a response would never notice that the task's host has failed.
 /// </summary>
 /// <param name="netns">the path of the router's network namespace</param>
-internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSpan resetDelay, TimeProvider time)
+internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan resetDelay, TimeProvider time)
 {
     /// <summary>A SYN unanswered for this long was lost. Deleting its entry earlier could break a handshake.</summary>
     private static readonly TimeSpan HandshakeTime = TimeSpan.FromMilliseconds(200);
 
     private const string SynSent = "SYN_SENT";
 
-    private readonly Conntrack _conntrack = new(programs, netns);
+    private readonly Conntrack _conntrack = new(tools, netns);
     private readonly long _createdAt = time.GetTimestamp();
 
     private readonly Dictionary<string, ResetSchedule> _resets =

@@ -8,14 +8,14 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <remarks>For a node that does not respond, checks whether its packets at least arrive at this host.</remarks>
 /// <param name="router">the path of the router: the network namespace that carries a node's overlay traffic</param>
 internal sealed class ConnectivityCheck(
-    NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time)
+    NetworkTools tools, NodeNetworkSettings settings, string router, TimeProvider time)
 {
     private const string Table = "inet swarmnet_doctor";
 
     /// <summary>Every path carries packets of this length.</summary>
     private const int MinMtu = 576;
 
-    private const int Tries = 2;
+    private const int Attempts = 2;
 
     private const int SearchSteps = 16;
 
@@ -27,10 +27,10 @@ internal sealed class ConnectivityCheck(
         var nodes = view.Tasks.Values.Select(task => task.Node).Distinct()
             .Where(number => number != view.Self && view.Nodes.ContainsKey(number))
             .Select(number => view.Nodes[number]).ToArray();
-        var replied = await PingAsync(nodes.Select(node => new Echo(node.Number, RouterPing.MinBytes)), Tries, ct);
+        var replied = await PingAsync(nodes.Select(node => new Echo(node.Number, RouterPing.MinBytes)), Attempts, ct);
         var failed = nodes.Where(node => !replied.ContainsKey(node.Number)).ToArray();
         var senders = failed.Length == 0 ? [] : await RecordSendersAsync(failed, view, ct);
-        var atFullMtu = await PingAsync(replied.Keys.Select(node => new Echo(node, mtu)), Tries, ct);
+        var atFullMtu = await PingAsync(replied.Keys.Select(node => new Echo(node, mtu)), Attempts, ct);
         var pathMtus = await FindPathMtuAsync([.. replied.Keys.Except(atFullMtu.Keys)], MinMtu, mtu, ct);
         return
         [
@@ -48,7 +48,7 @@ internal sealed class ConnectivityCheck(
         var step = Math.Max(1, (max - min) / SearchSteps);
         var found = await PingAsync(
             nodes.SelectMany(_ => Enumerable.Range(0, SearchSteps + 1), (node, i) => new Echo(node, min + (i * step))),
-            tries: 1, ct);
+            attempts: 1, ct);
         if (step == 1)
             return found;
         foreach (var (node, length) in found.ToArray())
@@ -58,8 +58,8 @@ internal sealed class ConnectivityCheck(
     }
 
     /// <returns>by node, the size of the largest packet that got a reply</returns>
-    private async Task<Dictionary<int, int>> PingAsync(IEnumerable<Echo> echoes, int tries, CancellationToken ct) =>
-        (await RouterPing.SendAsync(router, echoes, tries, time, ct))
+    private async Task<Dictionary<int, int>> PingAsync(IEnumerable<Echo> echoes, int attempts, CancellationToken ct) =>
+        (await RouterPing.SendAsync(router, echoes, attempts, time, ct))
         .GroupBy(echo => echo.Node).ToDictionary(node => node.Key, node => node.Max(echo => echo.Bytes));
 
     /// <summary>Pings again, and returns the addresses whose packets arrive, even if the firewall drops them.</summary>
@@ -81,7 +81,7 @@ internal sealed class ConnectivityCheck(
             """, ct);
         try
         {
-            await PingAsync(failed.Select(node => new Echo(node.Number, RouterPing.MinBytes)), tries: 1, ct);
+            await PingAsync(failed.Select(node => new Echo(node.Number, RouterPing.MinBytes)), attempts: 1, ct);
             return [.. await ElementsAsync("from4", ct), .. await ElementsAsync("from6", ct)];
         }
         finally
@@ -91,11 +91,11 @@ internal sealed class ConnectivityCheck(
     }
 
     private Task<string> NftAsync(string text, CancellationToken ct) =>
-        programs.RunAsync(settings.HostNetns, ["nft", "-f", "-"], text, ct);
+        tools.RunAsync(settings.HostNetns, ["nft", "-f", "-"], text, ct);
 
     private async Task<IEnumerable<string>> ElementsAsync(string set, CancellationToken ct)
     {
-        var listing = await programs.RunAsync(
+        var listing = await tools.RunAsync(
             settings.HostNetns, ["nft", "-j", "list", "set", .. Table.Split(' '), set], "", ct);
         using var document = JsonDocument.Parse(listing);
         return

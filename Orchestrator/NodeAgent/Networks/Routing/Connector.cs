@@ -14,7 +14,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// </summary>
 /// <param name="routerNetns">path of the router's network namespace</param>
 /// <param name="hostPid">a PID in the host's network namespace, where Docker expects a new interface to be</param>
-public sealed class Connector(NetworkPrograms programs, string routerNetns, int hostPid) : IDisposable
+public sealed class Connector(NetworkTools tools, string routerNetns, int hostPid) : IDisposable
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
@@ -48,7 +48,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
-        var redirects = attachments.Where(attachment => attachment.HasDefaultRoute).Select(main => programs.RunAsync(
+        var redirects = attachments.Where(attachment => attachment.HasDefaultRoute).Select(main => tools.RunAsync(
             $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(main.Address, main.Gateway), ct));
         await Task.WhenAll([AddAllAsync(task, pid, attachments, ct), .. redirects]);
     }
@@ -58,12 +58,12 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
         foreach (var (index, attachment) in attachments.Index())
         {
             var pair = VethPair.OfProcess(task, index, pid, attachment);
-            await CreateAsync(pair, ct => programs.RunAsync($"/proc/{pid}/ns/net", Ip, pair.InnerCommands(), ct), ct);
+            await CreateAsync(pair, ct => tools.RunAsync($"/proc/{pid}/ns/net", Ip, pair.InnerCommands(), ct), ct);
         }
 
         // The namespace inherits the host's rp_filter. Strict mode drops translated packets on the other interfaces.
         if (attachments.Length > 1)
-            await programs.RunAsync(
+            await tools.RunAsync(
                 $"/proc/{pid}/ns/net", ["sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter"], "", ct);
     }
 
@@ -114,7 +114,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
         var links = await LinksAsync(CancellationToken.None);
         var changes = AttachedSets.Read(sets).Changes(links);
         if (changes.Length > 0)
-            await programs.RunAsync(routerNetns, Nft, changes, CancellationToken.None);
+            await tools.RunAsync(routerNetns, Nft, changes, CancellationToken.None);
     }
 
     /// <summary>Creates the veth pair. On failure, tries to finish the partial pair, and then to recreate it.</summary>
@@ -134,7 +134,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
             try
             {
                 var linking = LinkAsync(exists);
-                await Task.WhenAll(linking, programs.RunAfterAsync(linking, routerNetns, Nft, pair.NftCommands(), ct));
+                await Task.WhenAll(linking, tools.RunAfterAsync(linking, routerNetns, Nft, pair.NftCommands(), ct));
                 await configure(ct);
                 return null;
             }
@@ -146,9 +146,9 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
 
         async Task LinkAsync(bool exists)
         {
-            await programs.RunAsync(routerNetns, Ip, pair.RouterCommands(exists), ct);
+            await tools.RunAsync(routerNetns, Ip, pair.RouterCommands(exists), ct);
             await ShapingDevices.Of(pair.Attachment.OtherAddresses.Add(pair.Attachment.Address))
-                .AttachAsync(programs, routerNetns, pair.Outer, ct);
+                .AttachAsync(tools, routerNetns, pair.Outer, ct);
         }
     }
 
@@ -159,7 +159,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
         foreach (var name in await MatchingLinksAsync())
             try
             {
-                await programs.RunAsync(routerNetns, ["ip", "link", "del", name], "", ct);
+                await tools.RunAsync(routerNetns, ["ip", "link", "del", name], "", ct);
             }
             catch (NetworkException)
             {
@@ -176,7 +176,7 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
     /// <returns>the aliases of the router's interfaces to tasks, by name</returns>
     private async Task<Dictionary<string, string>> LinksAsync(CancellationToken ct)
     {
-        var output = await programs.RunAsync(routerNetns, ["ip", "-j", "link", "show", "type", "veth"], "", ct);
+        var output = await tools.RunAsync(routerNetns, ["ip", "-j", "link", "show", "type", "veth"], "", ct);
         using var links = JsonDocument.Parse(output);
         return links.RootElement.EnumerateArray()
             .Select(link => (Name: link.GetProperty("ifname").GetString()!, Link: link))
@@ -189,6 +189,6 @@ public sealed class Connector(NetworkPrograms programs, string routerNetns, int 
     private Task<string> ListSetAsync(string set, CancellationToken ct)
     {
         var kind = set == AttachedSets.From ? "map" : "set";
-        return programs.RunAsync(routerNetns, ["nft", "-j", "list", kind, "inet", "sn", set], "", ct);
+        return tools.RunAsync(routerNetns, ["nft", "-j", "list", kind, "inet", "sn", set], "", ct);
     }
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>Pings other nodes' router namespaces through the overlay. Their kernels respond without a daemon.</summary>
 internal sealed class DataPathProbe(TimeProvider time)
 {
-    private const int Tries = 3;
+    private const int Attempts = 3;
 
     private RouterNamespace? _router;
 
@@ -16,11 +16,11 @@ internal sealed class DataPathProbe(TimeProvider time)
     {
         try
         {
-            _router ??= await RouterNamespace.FindAsync(new NetworkPrograms(time), host: "", ct);
+            _router ??= await RouterNamespace.FindAsync(new NetworkTools(time), host: "", ct);
             if (!File.Exists(_router.Path))
                 return null;
             var replies = await RouterPing.SendAsync(
-                _router.Path, nodes.Select(node => new Echo(node, RouterPing.MinBytes)), Tries, time, ct);
+                _router.Path, nodes.Select(node => new Echo(node, RouterPing.MinBytes)), Attempts, time, ct);
             return replies.Select(reply => reply.Node).ToHashSet();
         }
         catch (Exception e) when (e is NetworkException or SocketException)

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <summary>Gives running tasks and containers routes to subnets that their networks gained afterwards.</summary>
 /// <remarks>Otherwise a task on several networks would follow its default route into the wrong network.</remarks>
 /// <param name="router">the path of the network namespace that has the other end of each task's veth pair</param>
-internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
+internal sealed class ExtraRoutes(NetworkTools tools, string router)
 {
     /// <summary>For each router interface index, the number of extra subnets that its task has routes to.</summary>
     private Dictionary<int, int> _added = [];
@@ -20,7 +20,7 @@ internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
         if (grown.Count == 0)
             return;
         using var links = JsonDocument.Parse(
-            await programs.RunAsync(router, ["ip", "-j", "link", "show", "type", "veth"], "", ct));
+            await tools.RunAsync(router, ["ip", "-j", "link", "show", "type", "veth"], "", ct));
         var added = new Dictionary<int, int>();
         var peers = new Lazy<Dictionary<int, string>>(() => PeerNamespaces.Of(router));
         foreach (var link in links.RootElement.EnumerateArray())
@@ -49,7 +49,7 @@ internal sealed class ExtraRoutes(NetworkPrograms programs, string router)
             .Select(subnet => $"route replace {subnet} via {joined.Gateway} src {joined.Address} metric 1\n");
         try
         {
-            await programs.RunAsync(netns, ["ip", "-batch", "-"], string.Concat(routes), ct);
+            await tools.RunAsync(netns, ["ip", "-batch", "-"], string.Concat(routes), ct);
             return true;
         }
         catch (NetworkException)

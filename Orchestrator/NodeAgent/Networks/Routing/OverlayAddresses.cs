@@ -14,9 +14,9 @@ internal static class OverlayAddresses
     internal const string Router6 = "fd77::2";
 
     /// <summary>An entry is the DNAT target in the router for the ports published on one host address.</summary>
-    internal const int EntryLimit = 64;
-    internal const string Entries4 = "169.254.77.64/26";
-    internal const string Entries6 = "fd77::1:0/112";
+    internal const int MaxDnatTargets = 64;
+    internal const string DnatTargets4 = "169.254.77.64/26";
+    internal const string DnatTargets6 = "fd77::1:0/112";
 
     internal const string DnsAddress = "169.254.77.53";
 
@@ -29,8 +29,8 @@ internal static class OverlayAddresses
     /// <summary>Whether the host translates published ports to this address.</summary>
     internal static bool IsDnatTarget(IPAddress address) => UplinkRange.All.Any(range => range.IsDnatTarget(address));
 
-    /// <param name="index">an index below <see cref="EntryLimit"/></param>
-    internal static IPAddress Entry(int index, AddressFamily family) => IPAddress.Parse(
+    /// <param name="index">an index below <see cref="MaxDnatTargets"/></param>
+    internal static IPAddress DnatTarget(int index, AddressFamily family) => IPAddress.Parse(
         family == AddressFamily.InterNetwork ? $"169.254.77.{64 + index}" : $"fd77::1:{index:x}");
 
     /// <summary>The MAC address of a node's router, which is the source of its tasks' frames.</summary>

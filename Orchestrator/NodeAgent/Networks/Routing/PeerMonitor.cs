@@ -6,7 +6,7 @@ internal sealed class PeerMonitor
     /// <summary>Nodes form a ring by number. Each probes only its successors, so the total cost is linear.</summary>
     public const int MaxPeers = 8;
 
-    private const int Tries = 2;
+    private const int Attempts = 2;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(4);
@@ -32,7 +32,7 @@ internal sealed class PeerMonitor
         var responses = peers.IsEmpty
             ? []
             : await RouterPing.SendAsync(
-                routerNetnsPath, peers.Select(peer => new Echo(peer, RouterPing.MinBytes)), Tries, time, ct);
+                routerNetnsPath, peers.Select(peer => new Echo(peer, RouterPing.MinBytes)), Attempts, time, ct);
         return Record(peers.Except(responses.Select(echo => echo.Node)));
     }
 

@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// (<c>up0</c> inside, <c>sn0</c> on the host). The VXLAN device <c>vx0</c> connects it to the other nodes' routers.
 /// A partial setup left by a killed daemon is completed or recreated.
 /// </summary>
-internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns)
+internal sealed class Router(NetworkTools tools, NodeNetworkSettings settings, RouterNamespace netns)
 {
     private const string OwnerTag = "swarmnet ";
     private const string VxlanNextHop = "169.254.255.255"; // a placeholder, for the default route of table 100
@@ -83,27 +83,27 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         if (!exists)
         {
             await RemoveAsync(ct);
-            await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "add", netns.Name], "", ct);
-            await programs.RunAsync(
+            await tools.RunAsync("", [.. netns.Mounts, "ip", "netns", "add", netns.Name], "", ct);
+            await tools.RunAsync(
                 settings.HostNetns, Ip, $"link add sn0 type veth peer name up0 netns {netns.Path}\n", ct);
         }
         await ConfigureAsync(ct);
         if (exists && (await RouterDevicesAsync(ct)).ContainsKey("vx0"))
-            await FrameAddresses.InstallAsync(programs, netns.Path, ct);
+            await MacRewriter.InstallAsync(tools, netns.Path, ct);
 
         // The alias is set last: a router without it is incomplete, and is recreated.
         if (!exists)
-            await programs.RunAsync(
+            await tools.RunAsync(
                 settings.HostNetns, ["ip", "link", "set", "sn0", "alias", OwnerTag + settings.DataDirectory], "", ct);
     }
 
     /// <summary>Restores host settings that were changed externally. Idempotent.</summary>
     internal async Task RepairHostAsync(CancellationToken ct)
     {
-        await programs.RunAsync(settings.HostNetns, SetSysctls, HostSettings, ct);
-        await new HostForwarding(programs, settings).EnableAsync(ct);
+        await tools.RunAsync(settings.HostNetns, SetSysctls, HostSettings, ct);
+        await new HostForwarding(tools, settings).EnableAsync(ct);
         var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
-        await programs.RunAsync(settings.HostNetns, Ip, "link set sn0 up\n" + loopback, ct);
+        await tools.RunAsync(settings.HostNetns, Ip, "link set sn0 up\n" + loopback, ct);
     }
 
     /// <summary>Creates the VXLAN device, which must not exist yet.</summary>
@@ -112,11 +112,11 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         // The device's UDP socket stays in the namespace in which it is created.
         var device = $"link add vx0 netns {netns.Path} address {OverlayAddresses.Mac(vxlan.Self)} mtu {vxlan.Mtu}";
         var local = vxlan.Local is null ? "" : $" local {vxlan.Local}";
-        await programs.RunAsync(
+        await tools.RunAsync(
             settings.HostNetns, Ip,
             $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {vxlan.Port}{local} nolearning\n", ct);
-        await FrameAddresses.InstallAsync(programs, netns.Path, ct);
-        await programs.RunAsync(netns.Path, Ip, $"""
+        await MacRewriter.InstallAsync(tools, netns.Path, ct);
+        await tools.RunAsync(netns.Path, Ip, $"""
             addr add {OverlayAddresses.NextHop4(vxlan.Self)}/{OverlayAddresses.NextHopPrefix} dev vx0
             link set vx0 up
             neigh replace {VxlanNextHop} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
@@ -127,15 +127,15 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             route replace default via fe80::ffff dev vx0 onlink table 100
 
             """ : ""), ct);
-        await programs.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{vxlan}"], "", ct);
+        await tools.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{vxlan}"], "", ct);
     }
 
     /// <summary>Changes the MTU without interrupting traffic.</summary>
     internal Task SetVxlanMtuAsync(VxlanSpec vxlan, CancellationToken ct) =>
-        programs.RunAsync(netns.Path, Ip, $"link set vx0 mtu {vxlan.Mtu} alias \"{vxlan}\"\n", ct);
+        tools.RunAsync(netns.Path, Ip, $"link set vx0 mtu {vxlan.Mtu} alias \"{vxlan}\"\n", ct);
 
     internal Task DeleteVxlanAsync(CancellationToken ct) =>
-        programs.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
+        tools.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
     /// <summary>Lists the existing nftables chains, routes to other nodes, and gateway addresses.</summary>
     internal async Task<RouterLeftovers> ListLeftoversAsync(CancellationToken ct)
@@ -157,7 +157,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     private async Task<ImmutableArray<string>> ListChainsAsync(CancellationToken ct)
     {
-        var output = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
+        var output = await tools.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
         using var document = JsonDocument.Parse(output);
         return [.. document.RootElement.GetProperty("nftables").EnumerateArray()
             .Where(item => item.TryGetProperty("chain", out _)).Select(item => item.GetProperty("chain"))
@@ -172,13 +172,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     {
         // Deleted first, because the kernel removes it asynchronously once its peer's namespace is deleted.
         if ((await DevicesAsync(settings.HostNetns, ct)).ContainsKey("sn0"))
-            await programs.RunAsync(settings.HostNetns, ["ip", "link", "del", "sn0"], "", ct);
+            await tools.RunAsync(settings.HostNetns, ["ip", "link", "del", "sn0"], "", ct);
         if (File.Exists(netns.Path))
         {
             // Processes may keep the namespace alive for a while, and vx0 would keep its UDP port bound.
             if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
                 await DeleteVxlanAsync(ct);
-            await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
+            await tools.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
         }
     }
 
@@ -197,8 +197,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private async Task ConfigureAsync(CancellationToken ct)
     {
         await RepairHostAsync(ct);
-        await programs.RunAsync(netns.Path, SetSysctls, RouterSettings, ct);
-        await programs.RunAsync(netns.Path, Ip, $"""
+        await tools.RunAsync(netns.Path, SetSysctls, RouterSettings, ct);
+        await tools.RunAsync(netns.Path, Ip, $"""
             link set lo up
             addr replace {OverlayAddresses.DnsAddress}/32 dev lo
             addr replace {OverlayAddresses.Router4}/30 dev up0
@@ -221,7 +221,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         }.Where(rule => !rules.Contains(rule.Priority)).Select(rule => $"rule add pref {rule.Priority} {rule.Rule}\n");
         var text = string.Concat(missing) + (rules.Contains(0) ? "rule del pref 0\n" : "");
         if (text.Length > 0)
-            await programs.RunAsync(netns.Path, ["ip", family, "-batch", "-"], text, ct);
+            await tools.RunAsync(netns.Path, ["ip", family, "-batch", "-"], text, ct);
     }
 
     /// <returns>the data directory of the daemon that owns the router; null if there is no complete router</returns>
@@ -246,7 +246,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     private async Task<Dictionary<string, Device>> DevicesAsync(string netnsPath, CancellationToken ct)
     {
-        var links = await programs.RunAsync(netnsPath, ["ip", "-j", "link", "show"], "", ct);
+        var links = await tools.RunAsync(netnsPath, ["ip", "-j", "link", "show"], "", ct);
         using var document = JsonDocument.Parse(links);
         return document.RootElement.EnumerateArray().Where(item => item.TryGetProperty("ifname", out _))
             .ToDictionary(item => Text(item, "ifname"), item => new Device(
@@ -255,7 +255,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     private async Task<ImmutableArray<JsonElement>> ReadAsync(ImmutableArray<string> command, CancellationToken ct)
     {
-        var output = await programs.RunAsync(netns.Path, command, "", ct);
+        var output = await tools.RunAsync(netns.Path, command, "", ct);
         using var document = JsonDocument.Parse(output.Length == 0 ? "[]" : output);
         return [.. document.RootElement.Clone().EnumerateArray()];
     }

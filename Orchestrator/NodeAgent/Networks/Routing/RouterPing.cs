@@ -24,17 +24,17 @@ internal static class RouterPing
     private static readonly ushort EchoId = (ushort)Environment.ProcessId;
 
     /// <param name="netns">the path of the router's network namespace</param>
-    /// <param name="tries">more than 1 to tolerate packet loss</param>
+    /// <param name="attempts">more than 1 to tolerate packet loss</param>
     /// <returns>the requests that got a reply</returns>
     /// <exception cref="NetworkException">no socket can be opened in the namespace</exception>
     internal static async Task<HashSet<Echo>> SendAsync(
-        string netns, IEnumerable<Echo> requests, int tries, TimeProvider time, CancellationToken ct)
+        string netns, IEnumerable<Echo> requests, int attempts, TimeProvider time, CancellationToken ct)
     {
         using var socket = NamespaceThread.OpenSocket(netns, SocketType.Raw);
         socket.DontFragment = true;
         var pending = requests.ToHashSet();
         var replied = new HashSet<Echo>();
-        for (var i = 0; i < tries && pending.Count > 0; i++)
+        for (var i = 0; i < attempts && pending.Count > 0; i++)
         {
             foreach (var request in pending)
                 Send(socket, request);

@@ -58,7 +58,7 @@ internal static class RouterRules
         new("map", "inet sn here4", "type ipv4_addr . inet_proto . inet_service : verdict;"),
         new("map", "inet sn here6", "type ipv6_addr . inet_proto . inet_service : verdict;"),
         new("map", "inet sn node_of", "type ether_addr : mark;"),
-        new("map", $"{FrameAddresses.Table} mac_of", "type mark : ether_addr;"),
+        new("map", $"{MacRewriter.Table} mac_of", "type mark : ether_addr;"),
     ];
 
     /// <summary>The sets that <see cref="Connector"/> fills from the interfaces, and the set "names4".</summary>
@@ -159,8 +159,8 @@ internal static class RouterRules
 
         """;
 
-    /// <summary>Needs the table of <see cref="FrameAddresses"/>.</summary>
-    internal static string Text() => "add table inet sn\nflush table inet sn\n" + FrameAddresses.RemoveEgressChain
+    /// <summary>Needs the table of <see cref="MacRewriter"/>.</summary>
+    internal static string Text() => "add table inet sn\nflush table inet sn\n" + MacRewriter.RemoveEgressChain
         + string.Concat(Sets.Select(set => $"add {set.Kind} {set.Name} {{ {set.Type} }}\n"))
         + InterfaceSets + Chains;
 }

@@ -39,7 +39,7 @@ internal sealed record RouterState(
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
             state.AddTaskRoutes(task);
-        var ready = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
+        var ready = view.Tasks.Values.Where(task => task.IsReady).ToLookup(task => task.Service);
         state.AddLoadBalancing(view, ready, overlays, mesh ?? MeshRedirect.None);
         state.AddStaleAddressRedirects(view, ready);
         foreach (var port in published)
@@ -96,7 +96,7 @@ internal sealed record RouterState(
         Elements.Add(new RuleElement("inet sn node_of", OverlayAddresses.ClientMac(number), $"{number}"));
         Elements.Add(new RuleElement(
             "inet sn node_of", OverlayAddresses.CallerMac(number), $"{RouterRules.CallerMark + number}"));
-        Elements.Add(new RuleElement($"{FrameAddresses.Table} mac_of", $"{number}", mac));
+        Elements.Add(new RuleElement($"{MacRewriter.Table} mac_of", $"{number}", mac));
         foreach (var hop in new[] { OverlayAddresses.NextHop4(number), OverlayAddresses.NextHop6(number) })
             Routes[$"neigh {hop}"] = new KernelEntry(
                 $"neigh replace {hop} lladdr {mac} dev vx0 nud permanent", $"neigh del {hop} dev vx0");
@@ -254,7 +254,7 @@ internal sealed record RouterState(
                 former[address] = task.Service;
         foreach (var task in view.Tasks.Values)
             foreach (var address in IngressIpsOf(task))
-                if (task.Node == view.Self && !task.Serves)
+                if (task.Node == view.Self && !task.IsReady)
                     former[address] = task.Service;
                 else
                     former.Remove(address);

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The host's WireGuard tunnel to other nodes. Its private key never leaves the host.</summary>
-internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings settings)
+internal sealed class Tunnel(NetworkTools tools, NodeNetworkSettings settings)
 {
     private const string RoutingTable = "29550";
 
@@ -30,11 +30,11 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             return "";
         if (!HasKey)
         {
-            var key = await programs.RunAsync("", ["wg", "genkey"], "", ct);
+            var key = await tools.RunAsync("", ["wg", "genkey"], "", ct);
             Directory.CreateDirectory(settings.Directory);
             settings.WriteSecret(KeyFile, Encoding.ASCII.GetBytes(key));
         }
-        return (await programs.RunAsync("", ["wg", "pubkey"], ReadKey(), ct)).Trim();
+        return (await tools.RunAsync("", ["wg", "pubkey"], ReadKey(), ct)).Trim();
     }
 
     /// <param name="local">this node's address for the traffic between nodes</param>
@@ -53,7 +53,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         if (existing is null)
             await CreateAsync(ct);
         var configuration = DataTransport.Configuration(view, ReadKey().Trim());
-        await programs.RunAsync(
+        await tools.RunAsync(
             settings.HostNetns, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
         var family = local.AddressFamily;
         var address = $"{TunnelAddresses.OnHost(view.Self, family)}/{TunnelAddresses.HostRange(family).PrefixLength}";
@@ -67,12 +67,12 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         // them, this rule still delivers packets. systemd-networkd deletes foreign rules not of protocol "kernel".
         if (!await HasRuleAsync(family, ct))
             await IpAsync(family, $"rule add {RoutingRule} protocol kernel", ct);
-        await programs.RunAsync(
+        await tools.RunAsync(
             settings.HostNetns, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
         _legacyAddress = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
 
         // Loose rp_filter: decrypted packets have the nodes' addresses, which are routed through other devices.
-        await programs.RunAsync(
+        await tools.RunAsync(
             settings.HostNetns, ["sh", "-c", "echo 2 >\"/proc/sys/net/ipv4/conf/$0/rp_filter\"", settings.TunnelDevice],
             "", ct);
     }
@@ -92,8 +92,8 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     internal async Task RemoveAsync(ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
         if (devices.Any(device => device.Name == settings.TunnelDevice))
-            await programs.RunAsync(settings.HostNetns, ["ip", "link", "del", settings.TunnelDevice], "", ct);
-        await programs.RunAsync(
+            await tools.RunAsync(settings.HostNetns, ["ip", "link", "del", settings.TunnelDevice], "", ct);
+        await tools.RunAsync(
             settings.HostNetns, Nft, $"add table {TunnelAddresses.Table}\ndelete table {TunnelAddresses.Table}\n", ct);
         foreach (var family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 })
             if ((family == AddressFamily.InterNetwork || settings.HasIpv6) && await HasRuleAsync(family, ct))
@@ -103,7 +103,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     private async Task<bool> HasRuleAsync(AddressFamily family, CancellationToken ct) =>
         (await IpAsync(family, $"rule show {RoutingRule}", ct)).Length > 0;
 
-    private Task<string> IpAsync(AddressFamily family, string commands, CancellationToken ct) => programs.RunAsync(
+    private Task<string> IpAsync(AddressFamily family, string commands, CancellationToken ct) => tools.RunAsync(
         settings.HostNetns, ["ip", family == AddressFamily.InterNetwork ? "-4" : "-6", "-batch", "-"], commands + "\n",
         ct);
 
@@ -113,7 +113,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         ImmutableArray<string> command = program.Length == 0
             ? ["ip", "link", "add", device, "type", "wireguard"]
             : ["sh", "-c", "exec \"$0\" \"$1\" </dev/null >/dev/null 2>&1", program, device];
-        await programs.RunAsync(settings.HostNetns, command, "", ct);
+        await tools.RunAsync(settings.HostNetns, command, "", ct);
     }
 
     private async Task<bool> HasWireGuardAsync(CancellationToken ct)
@@ -122,7 +122,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             return File.Exists(settings.WireGuardProgram);
         try
         {
-            await programs.RunAsync(
+            await tools.RunAsync(
                 "", ["unshare", "--net", "--", "ip", "link", "add", "wg0", "type", "wireguard"], "", ct);
             return true;
         }

@@ -17,7 +17,7 @@ internal static partial class UnderlayMtu
     /// <param name="netns">path of the host's network namespace</param>
     /// <param name="local">this node's address; behind NAT no device has it</param>
     internal static async Task<int> ReadAsync(
-        NetworkPrograms programs, string netns, NetworkView view, IPAddress local, ImmutableArray<HostDevice> devices,
+        NetworkTools tools, string netns, NetworkView view, IPAddress local, ImmutableArray<HostDevice> devices,
         CancellationToken ct)
     {
         var localDevice = devices.FirstOrDefault(device => device.Addresses.Contains(local));
@@ -28,7 +28,7 @@ internal static partial class UnderlayMtu
             .Select(node => IPAddress.TryParse(node.Address, out var address) ? address : null)
             .Where(address => address?.AddressFamily == local.AddressFamily)
             .Select(address => $"route get fibmatch {address}{from}\n");
-        var routes = await programs.RunAsync(netns, IpBatch, string.Concat(queries), ct);
+        var routes = await tools.RunAsync(netns, IpBatch, string.Concat(queries), ct);
         var usedDevices = Device().Matches(routes).Select(match => match.Groups[1].Value).ToHashSet();
         return Mtu().Matches(routes).Select(match => int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture))
             .Concat(devices.Where(device => usedDevices.Contains(device.Name)).Select(device => device.Mtu))

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// host routes or blocks the default. The fallback then stays until the router is recreated. The router's rules accept
 /// both ranges.</remarks>
 /// <param name="router">path of the router's namespace</param>
-internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings settings, string router)
+internal sealed class Uplink(NetworkTools tools, NodeNetworkSettings settings, string router)
 {
     /// <summary>Routes with shorter prefixes are ignored: they are default routes, or cover the fallback too.</summary>
     private const int ShortestPrefix4 = 8;
@@ -46,8 +46,8 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
             Range6 = await ChooseAsync(UplinkRange.Default6, assigned, ct);
         _wasDraining = _draining.Count > 0;
         UplinkRange[] ranges = settings.HasIpv6 ? [Range4, Range6] : [Range4];
-        await programs.RunAsync(settings.HostNetns, Ip, string.Concat(ranges.Select(HostCommands)), ct);
-        await programs.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);
+        await tools.RunAsync(settings.HostNetns, Ip, string.Concat(ranges.Select(HostCommands)), ct);
+        await tools.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);
     }
 
     /// <summary>Removes replaced ranges that no connection uses anymore. Call it only after the host's firewall rules
@@ -56,10 +56,10 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     {
         foreach (var range in _draining)
         {
-            var flows = await new Conntrack(programs, router).ListAsync(range.IsIpv6 ? "ipv6" : "ipv4", ct);
+            var flows = await new Conntrack(tools, router).ListAsync(range.IsIpv6 ? "ipv6" : "ipv4", ct);
             if (flows.Any(flow => Uses(flow, range)))
                 continue;
-            await programs.RunAsync(
+            await tools.RunAsync(
                 settings.HostNetns, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
                 $"route flush {range.DnatTargets} dev sn0\naddr del {range.Host}/{range.LinkPrefix} dev sn0\n", ct);
         }
@@ -110,7 +110,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Whether an address, a route or the default gateway of another interface overlaps the range.</summary>
     private async Task<bool> IsRoutedAsync(UplinkRange range, CancellationToken ct)
     {
-        var routes = await programs.RunAsync(
+        var routes = await tools.RunAsync(
             settings.HostNetns, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
             $"route show table all match {range.Block}\nroute show table all root {range.Block}\n", ct);
         return routes.Split('\n').Select(route => route.Split(' '))

@@ -12,10 +12,10 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
     internal const string FallbackRouter6 = "fd77:6e5c:91a3::2";
 
     internal static UplinkRange Default4 { get; } =
-        Parse("169.254.77.0/25", OverlayAddresses.Host4, OverlayAddresses.Router4, OverlayAddresses.Entries4);
+        Parse("169.254.77.0/25", OverlayAddresses.Host4, OverlayAddresses.Router4, OverlayAddresses.DnatTargets4);
 
     internal static UplinkRange Default6 { get; } =
-        Parse("fd77::/111", OverlayAddresses.Host6, OverlayAddresses.Router6, OverlayAddresses.Entries6);
+        Parse("fd77::/111", OverlayAddresses.Host6, OverlayAddresses.Router6, OverlayAddresses.DnatTargets6);
 
     /// <summary>Part of the retired prefix of 6to4 relays, which is neither private nor assigned to anyone.</summary>
     internal static UplinkRange Fallback4 { get; } =
@@ -30,7 +30,7 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
 
     /// <summary>The SNAT address with which the host forwards trusted proxies' connections to the HTTP proxy.</summary>
     /// <remarks>Differs from <see cref="Host"/>, which is also the source when containers dial their host.</remarks>
-    internal IPAddress TrustedSource => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));
+    internal IPAddress TrustedSnatAddress => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));
 
     internal int LinkPrefix => IsIpv6 ? 126 : 30;
 
@@ -50,6 +50,6 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
         return new IPAddress(bytes);
     }
 
-    private static UplinkRange Parse(string block, string host, string router, string entries) =>
-        new(IPNetwork.Parse(block), IPAddress.Parse(host), IPAddress.Parse(router), IPNetwork.Parse(entries));
+    private static UplinkRange Parse(string block, string host, string router, string dnatTargets) =>
+        new(IPNetwork.Parse(block), IPAddress.Parse(host), IPAddress.Parse(router), IPNetwork.Parse(dnatTargets));
 }

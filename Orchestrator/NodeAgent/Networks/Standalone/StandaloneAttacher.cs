@@ -9,7 +9,7 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Networks.Standalone;
 
 /// <summary>Implements <c>docker run --network</c>. The managers allocate and release the addresses.</summary>
-internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRoster roster, KnownNetworks known)
+internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerList managers, KnownNetworks known)
 {
     /// <summary>Longer than a join takes, so that an endpoint missing in two checks in a row is really gone.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
@@ -97,7 +97,7 @@ internal sealed partial class StandaloneAttacher(AgentContext agent, ManagerRost
     private async Task<T> CallAsync<T>(Func<JoinClient, string, Task<T>> call)
     {
         JoinException? last = null;
-        foreach (var manager in roster.Known)
+        foreach (var manager in managers.Known)
         {
             try
             {

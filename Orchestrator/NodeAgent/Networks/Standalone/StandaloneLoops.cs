@@ -11,10 +11,10 @@ internal sealed class StandaloneLoops
     private readonly StandaloneDnsNames _names;
     private readonly AttachmentRepair _repair;
 
-    public StandaloneLoops(AgentContext agent, ManagerRoster roster, KnownNetworks known)
+    public StandaloneLoops(AgentContext agent, ManagerList managers, KnownNetworks known)
     {
         _agent = agent;
-        _attacher = new StandaloneAttacher(agent, roster, known);
+        _attacher = new StandaloneAttacher(agent, managers, known);
         _server = new AttachSocketServer(agent, _attacher, known);
         _names = new StandaloneDnsNames(agent, _attacher, known);
         _repair = new AttachmentRepair(agent, known);

@@ -17,7 +17,7 @@ internal sealed partial class ContainerCreator(
 
     private readonly ImageFetcher _images = new(client, time, images);
     private readonly SharedContainers _shared = new(client, cluster);
-    private readonly NetworkJoins _networkJoins = new(client);
+    private readonly NetworkConnector _networkConnector = new(client);
     private readonly EngineVolumes _volumes = new(client, cluster);
     private readonly VolumeSetup _volumeSetup = new(client);
 
@@ -36,7 +36,7 @@ internal sealed partial class ContainerCreator(
             ? SubpathMounts.Map(task, api, Subpaths.StagingDirectoryOf(task.Name))
             : ContainerMapper.Map(task, api);
         if (PushedReference.IsPushed(task.Container.Image)) // pushed to the nodes instead of a registry
-            body.Image = PushedReference.InEngine(task.Container.Image);
+            body.Image = PushedReference.EngineNameOf(task.Container.Image);
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         await PrepareImageAsync(task, body, ct);
         var sharedContainers = await _shared.FindAsync(task.Shared, ct); // the task shares their network or volumes
@@ -55,7 +55,7 @@ internal sealed partial class ContainerCreator(
         await VolumeSetup.ApplyAsync(task, volumes, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
-        await _networkJoins.JoinAsync(id, toConnect, ct);
+        await _networkConnector.ConnectAsync(id, toConnect, ct);
         return id;
     }
 

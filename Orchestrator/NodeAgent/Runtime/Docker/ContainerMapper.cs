@@ -54,7 +54,7 @@ internal static class ContainerMapper
         first.GwPriority = 1;
         if (api < MinApiForSeveralNetworks)
         {
-            body.Labels![LabelNames.PendingNetworks] = NetworkJoins.Write(others);
+            body.Labels![LabelNames.PendingNetworks] = NetworkConnector.Write(others);
             return others;
         }
         foreach (var (name, endpoint) in others)

@@ -36,7 +36,7 @@ public sealed class DockerRuntime(
 
     private readonly ContainerCreator _creator = new(client, cluster, time, log, images);
     private readonly PodCreator _pods = new(client);
-    private readonly NetworkJoins _joins = new(client);
+    private readonly NetworkConnector _networkConnector = new(client);
     private readonly EventWatcher _events = new(client, cluster, time, log);
     private readonly ContainerLogReader _logs = new(client);
     private readonly ContainerCommands _commands = new(client, time);
@@ -86,7 +86,7 @@ public sealed class DockerRuntime(
             var id = await (task.Pod is { } role
                 ? _pods.CreateAsync(_creator, task, role, ct)
                 : _creator.CreateAsync(task, ct));
-            _owned.AddComplete(id);
+            _owned.AddConnected(id);
             return id;
         }
         catch (RuntimeException e) when (EngineFailures.RejectedPath(e, task.Container.Mounts) is { } path)
@@ -99,11 +99,11 @@ public sealed class DockerRuntime(
 
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
-        if (!_owned.IsComplete(containerId)) // it may not have joined all of its networks
+        if (!_owned.IsConnected(containerId)) // it may not have joined all of its networks
         {
             var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
-            await _joins.CompleteAsync(container, ct);
-            _owned.AddComplete(containerId);
+            await _networkConnector.CompleteAsync(container, ct);
+            _owned.AddConnected(containerId);
         }
         _creator.Subpaths.Prepare(containerId);
         try

@@ -30,7 +30,7 @@ internal sealed class EngineImages(EngineClient client, TimeProvider time)
             (docker, token) => docker.Containers.ListContainersAsync(new() { All = true }, token), DiskTimeout, ct);
         return
         [
-            .. containers.Where(container => container.Labels?.ContainsKey(LabelNames.Inert) != true)
+            .. containers.Where(container => container.Labels?.ContainsKey(LabelNames.Placeholder) != true)
                 .Select(container => container.ImageID),
         ];
     }

@@ -50,7 +50,7 @@ internal sealed class ImageFetcher(EngineClient client, TimeProvider time, Image
         if (store is not null && PushedReference.IsPushed(image))
         {
             await store.RequirePushedAsync(image, ct);
-            return PushedReference.InEngine(image);
+            return PushedReference.EngineNameOf(image);
         }
         if (await ExistsAsync(image, ct))
             return image;

@@ -8,10 +8,10 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </summary>
 internal sealed class ImagePins(EngineClient client)
 {
-    private const string Purpose = InertPurposes.ImagePin;
+    private const string Purpose = PlaceholderPurposes.ImagePin;
     private const int NameDigits = 24;
 
-    private readonly InertContainers _containers = new(client);
+    private readonly PlaceholderContainers _containers = new(client);
     private readonly KeyedLock _lock = new();
 
     /// <summary>Pins exactly these images.</summary>

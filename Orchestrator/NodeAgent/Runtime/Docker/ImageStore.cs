@@ -86,7 +86,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         if (request.PeerTag.Length > 0)
             return await ImportFromPeerAsync(request, transfer, hasSpace, ct);
         var image = request.Image;
-        var (pushed, name) = (Parse(image), PushedReference.InEngine(image));
+        var (pushed, name) = (Parse(image), PushedReference.EngineNameOf(image));
         var header = await ImageTransfer.BeginAsync(transfer, ct);
         if (header.Config.Digest != pushed.Digest)
             throw Rejected($"the data that was sent is not the image {image}");
@@ -121,7 +121,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     public async Task<ImageExport> ExportAsync(
         ImageStreamRequest request, Stream scratch, Action<long> reserve, CancellationToken ct)
     {
-        var name = PushedReference.InEngine(request.Image);
+        var name = PushedReference.EngineNameOf(request.Image);
         var stored = await FindOrRecoverAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
             ?? throw Rejected("the image was removed from the engine");
         reserve(stored.Size);
@@ -144,7 +144,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
         }
         foreach (var old in _rejections.Where(pair => time.GetElapsedTime(pair.Value.Time) > RejectionLifetime))
             _rejections.TryRemove(old);
-        _rejections[PushedReference.InEngine(request.Image)] = (time.GetTimestamp(), request.Reason);
+        _rejections[PushedReference.EngineNameOf(request.Image)] = (time.GetTimestamp(), request.Reason);
     }
 
     public async Task UntagAsync(string tag, CancellationToken ct)
@@ -189,13 +189,13 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
 
     public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasSpace, CancellationToken ct)
     {
-        var names = images.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        var names = images.Select(PushedReference.EngineNameOf).ToHashSet(StringComparer.Ordinal);
         return _archives.ReconcileAsync(_records.Entries.Where(record => names.Contains(record.Name)), hasSpace, ct);
     }
 
     public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
     {
-        var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.InEngine)
+        var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.EngineNameOf)
             .ToHashSet(StringComparer.Ordinal);
         return _pins.ReconcileAsync(
             () => _records.Entries.Where(record => names.Contains(record.Name)).Select(record => record.Id), ct);
@@ -231,7 +231,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     /// <exception cref="RuntimeException">Pending: the image awaits a copy; Rejected: the copy failed</exception>
     internal async Task RequirePushedAsync(string image, CancellationToken ct)
     {
-        var name = PushedReference.InEngine(image);
+        var name = PushedReference.EngineNameOf(image);
         if (await FindOrRecoverAsync(name, ct) is not null)
             return;
         if (_rejections.TryGetValue(name, out var last) && time.GetElapsedTime(last.Time) <= RejectionLifetime)
@@ -243,7 +243,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     /// <param name="pull">returns why it failed, or an empty string</param>
     internal async Task<string> TrackPullAsync(string image, Func<Task<string>> pull, CancellationToken ct)
     {
-        var name = PushedReference.InEngine(image);
+        var name = PushedReference.EngineNameOf(image);
         var previous = (await _engine.FindAsync(name, ct))?.ID;
         var belongsToHost =
             previous is not null && !_records.Entries.Any(record => record.Id == previous && record.Name == name);
@@ -291,7 +291,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
             return false;
         var stored = await _engine.FindAsync(tag, ct) ?? throw Rejected("the engine did not store the image");
         var added = new ImageRecord(
-            tag, stored.ID, time.GetUtcNow(), Blobs: blobs, CopyOf: PushedReference.InEngine(request.Image));
+            tag, stored.ID, time.GetUtcNow(), Blobs: blobs, CopyOf: PushedReference.EngineNameOf(request.Image));
         _records.Update(all => all.RemoveAll(record => record.Name == tag && record.Id == stored.ID).Add(added));
         Requests.Complete(tag, "");
         return true;
@@ -301,7 +301,7 @@ public sealed class ImageStore(EngineClient client, string recordsPath, TimeProv
     private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> TagOrLoadAsync(
         string image, ImageTransfer header, Stream transfer, Func<long, bool> hasSpace, CancellationToken ct)
     {
-        var (name, isPrivate) = (PushedReference.InEngine(image), PrivateImages.OwnerOf(image) is not null);
+        var (name, isPrivate) = (PushedReference.EngineNameOf(image), PrivateImages.OwnerOf(image) is not null);
         if (await FindByDigestAsync(Parse(image), ct) is not { } same)
             return await LoadAsync(header with { VerifiesLayers = isPrivate }, transfer, name, hasSpace, ct);
         var blobs = _records.Entries.Find(record => record.Id == same.ID && record.Blobs is not null)?.Blobs?.ToList();

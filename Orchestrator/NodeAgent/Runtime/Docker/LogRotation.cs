@@ -10,7 +10,7 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
     private const string MaxSize = "max-size";
     private const string MaxFiles = "max-file";
 
-    private readonly InertContainers _containers = new(client);
+    private readonly PlaceholderContainers _containers = new(client);
     private readonly KeyedLock _probing = new();
     private volatile string _engineDriver = "";
 
@@ -56,7 +56,7 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
         if (_engineDefault is { } known)
             return known;
         await _containers.RemoveAsync(name, ct); // left by an interrupted attempt
-        var id = await _containers.CreateAsync(name, image, InertPurposes.LogSettings, ct);
+        var id = await _containers.CreateAsync(name, image, PlaceholderPurposes.LogSettings, ct);
         var found = await client.FindContainerAsync(id, ct)
             ?? throw new RuntimeException(RuntimeFailure.Pending, $"container {name} was removed outside of swarmnet");
         await _containers.RemoveAsync(id, ct);

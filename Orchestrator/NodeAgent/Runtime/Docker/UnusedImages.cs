@@ -18,7 +18,7 @@ internal static class UnusedImages
     public static IEnumerable<UnusedImage> Find(
         IReadOnlyList<ImageRecord> tracked, IEnumerable<ImagesListResponse> listed, IReadOnlyList<string> needed)
     {
-        var neededNames = needed.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
+        var neededNames = needed.Select(PushedReference.EngineNameOf).ToHashSet(StringComparer.Ordinal);
         string[] neededIds =
         [
             .. needed.Select(WithoutAlgorithm)

@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Resolves the mounts of a task that runs as a host process, without Docker, to host directories.</summary>
-internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver observer)
+internal sealed class MountPlanner(ProcessVolumes volumes, ProcessInspector inspector)
 {
     /// <summary>Root runs programs from these in the task's mount namespace before it switches the user.</summary>
     private static readonly ImmutableArray<string> SystemDirectories =
@@ -73,9 +73,9 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver obser
         && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsReserved(plan)));
 
     /// <summary>Whether a created container will write to the volume, as in a pod that has not started yet.</summary>
-    private bool IsReserved(MountPlan plan) => observer.All().Any(other =>
+    private bool IsReserved(MountPlan plan) => inspector.All().Any(other =>
         other.Sandbox.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
-        && observer.Observe(other).State == ContainerState.Created);
+        && inspector.Observe(other).State == ContainerState.Created);
 
     private MountPlan Plan(RuntimeTask task, Mount mount, int index)
     {
@@ -91,7 +91,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver obser
         if (mount.Type == MountType.Bind)
             return plan;
         if (mount.Source.Length == 0)
-            return plan with { Source = Path.Combine(observer.At(task.TaskId.Value).Path, $"volume.{index}") };
+            return plan with { Source = Path.Combine(inspector.At(task.TaskId.Value).Path, $"volume.{index}") };
         return plan with
         {
             Source = volumes.DataOf(mount.Source),
@@ -131,7 +131,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver obser
         mount.Type == MountType.Bind && !(mount.Source.StartsWith('/') && Directory.Exists(mount.Source));
 
     private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
-        observer.Plan(source.TaskId.Value)?.Sandbox.Mounts
+        inspector.Plan(source.TaskId.Value)?.Sandbox.Mounts
             .Select(mount => mount with { ReadOnly = mount.ReadOnly || source.Dependency.ReadOnly })
         ?? throw RuntimeException.WaitingFor(source.Dependency);
 

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// Runs each container of a pod as a process task with an id of its own. As in Kubernetes, a pause process owns the
 /// pod's network. Nothing else has to be joined, because all process tasks have the host's IPC and PID namespaces.
 /// </summary>
-internal sealed class PodProcesses(ProcessObserver states)
+internal sealed class PodProcesses(ProcessInspector states)
 {
     private const int HashBytes = 8;
 

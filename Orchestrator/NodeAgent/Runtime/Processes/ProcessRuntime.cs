@@ -14,7 +14,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly ProcessRuntimeOptions _options;
     private readonly TimeProvider _time;
     private readonly ILogger _log;
-    private readonly ProcessObserver _observer;
+    private readonly ProcessInspector _inspector;
     private readonly SandboxPlanner _sandboxes;
     private readonly ProcessVolumes _volumes;
     private readonly MountPlanner _mounts;
@@ -30,11 +30,11 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public ProcessRuntime(ProcessRuntimeOptions options, TimeProvider time, ILogger log)
     {
         (_options, _time, _log) = (options, time, log);
-        _observer = new ProcessObserver(options);
-        _sandboxes = new SandboxPlanner(_observer);
+        _inspector = new ProcessInspector(options);
+        _sandboxes = new SandboxPlanner(_inspector);
         _volumes = new ProcessVolumes(options.VolumeRoot, time);
-        _mounts = new MountPlanner(_volumes, _observer);
-        _stopper = new TaskStopper(_observer, time);
+        _mounts = new MountPlanner(_volumes, _inspector);
+        _stopper = new TaskStopper(_inspector, time);
         _feed = new ChangeFeed(options.Root, time);
         _health = new HealthMonitor(_feed, time);
         _launcher = new ShimLauncher(options, time);
@@ -42,7 +42,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     public string Kind => "process";
 
-    internal ProcessTaskAccess Access => new(_options, _observer);
+    internal ProcessTaskAccess Access => new(_options, _inspector);
 
     public Task<NodeDescription> DescribeAsync(CancellationToken ct) =>
         Task.FromResult(HostInventory.Describe() with { Volumes = Inventory() });
@@ -59,7 +59,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         await _planning.WaitAsync(ct);
         try
         {
-            if (_observer.Plan(id) is null)
+            if (_inspector.Plan(id) is null)
                 CreateTask(task, original);
             return id;
         }
@@ -77,14 +77,14 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
         using var taskLock = await _locks.EnterAsync(containerId, ct);
-        var plan = _observer.Require(containerId);
-        var observed = _observer.Observe(plan);
+        var plan = _inspector.Require(containerId);
+        var observed = _inspector.Observe(plan);
         if (observed.State == ContainerState.Created)
         {
             _sandboxes.RequireOwner(plan.Sandbox);
             _volumes.Verify(plan.Sandbox.Mounts);
-            var shimError = await _launcher.LaunchAsync(_observer.At(containerId), plan, ct);
-            observed = _observer.Observe(plan);
+            var shimError = await _launcher.LaunchAsync(_inspector.At(containerId), plan, ct);
+            observed = _inspector.Observe(plan);
             if (observed.State == ContainerState.Created)
                 throw new RuntimeException(RuntimeFailure.Unavailable,
                     $"the supervisor of the task did not start: {shimError}");
@@ -100,13 +100,13 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         using (await _locks.EnterAsync(containerId, ct))
         {
-            var plan = _observer.Require(containerId);
-            if (_observer.Observe(plan).State == ContainerState.Exited)
+            var plan = _inspector.Require(containerId);
+            if (_inspector.Observe(plan).State == ContainerState.Exited)
             {
                 await _health.RemoveAsync(containerId);
                 await _stopper.WaitForShimAsync(plan, ct);
                 TaskStopper.KillLeftovers(plan);
-                new PodProcesses(_observer).Reset(containerId);
+                new PodProcesses(_inspector).Reset(containerId);
             }
         }
         await StartAsync(containerId, ct);
@@ -116,20 +116,20 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         // Wait for a start in progress, but do not hold the lock during the grace period.
         (await _locks.EnterAsync(containerId, ct)).Dispose();
-        if (_observer.Plan(containerId) is { } plan)
+        if (_inspector.Plan(containerId) is { } plan)
             await _stopper.StopAsync(plan, grace, ct);
     }
 
     public async Task RemoveAsync(string containerId, CancellationToken ct)
     {
         using var taskLock = await _locks.EnterAsync(containerId, ct);
-        if (_observer.Plan(containerId) is not { } plan)
+        if (_inspector.Plan(containerId) is not { } plan)
             return;
         await _health.RemoveAsync(containerId);
         await _stopper.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
         TaskStopper.KillLeftovers(plan);
         await _stopper.WaitForShimAsync(plan, ct);
-        var directory = _observer.At(containerId);
+        var directory = _inspector.At(containerId);
         try
         {
             // Delete the spec first, so that an interrupted removal leaves nothing that looks like a task.
@@ -146,8 +146,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan timeout, CancellationToken ct)
     {
-        var plan = _observer.Require(containerId);
-        var observed = _observer.Observe(plan);
+        var plan = _inspector.Require(containerId);
+        var observed = _inspector.Observe(plan);
         if (observed.State != ContainerState.Running)
             throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
         try
@@ -161,36 +161,36 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     public Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct) =>
-        Task.FromResult(_observer.Plan(containerId) is { } plan ? Observe(plan) : null);
+        Task.FromResult(_inspector.Plan(containerId) is { } plan ? Observe(plan) : null);
 
     public Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct) =>
-        Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _observer.All().Select(Observe)]);
+        Task.FromResult<IReadOnlyList<ContainerObservation>>([.. _inspector.All().Select(Observe)]);
 
     /// <remarks>The ids of a pod's other containers begin with the task's.</remarks>
     public Task<IReadOnlyList<ContainerObservation>> InspectTaskAsync(TaskId task, CancellationToken ct) =>
         Task.FromResult<IReadOnlyList<ContainerObservation>>(
-            [.. _observer.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
+            [.. _inspector.All(task.Value).Where(plan => plan.Owner == task).Select(Observe)]);
 
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        var sweep = new TaskSweep(_observer, Observe);
+        var sweep = new TaskSweep(_inspector, Observe);
         await foreach (var change in _feed.WatchAsync(_options.SweepPeriod, sweep.FindChanged, ct))
             yield return change;
     }
 
     public IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct)
     {
-        var directory = _observer.At(container.ContainerId);
+        var directory = _inspector.At(container.ContainerId);
         return new ProcessLogReader(directory, HasEnded, _time).ReadAsync(options, ct);
 
-        bool HasEnded() => _observer.Plan(container.ContainerId) is not { } plan
-            || _observer.Observe(plan).State == ContainerState.Exited;
+        bool HasEnded() => _inspector.Plan(container.ContainerId) is not { } plan
+            || _inspector.Observe(plan).State == ContainerState.Exited;
     }
 
     public Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct)
     {
-        var plan = _observer.Require(containerId);
-        return Task.FromResult(TaskUsage.Read(plan, RunRecord.Load(_observer.At(containerId).RunFile)));
+        var plan = _inspector.Require(containerId);
+        return Task.FromResult(TaskUsage.Read(plan, RunRecord.Load(_inspector.At(containerId).RunFile)));
     }
 
     /// <summary>This runtime has no network objects, only per-task namespaces.</summary>
@@ -245,7 +245,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));
         if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
             LogUnenforced(unenforced);
-        var ports = new PodProcesses(_observer).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
+        var ports = new PodProcesses(_inspector).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
         var sandbox = _sandboxes.Plan(task) with { Mounts = _mounts.Plan(task) };
         var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
         var plan = PodProcesses.WithPodIdentity(planner.Plan(task, sandbox, ports), original);
@@ -254,7 +254,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         task.Files?.AllowExecution();
         task.Uploaded?.AllowExecution();
         task.Privileges.ServiceAccount?.SetOwner(account?.User ?? LibC.geteuid());
-        var directory = _observer.At(task.TaskId.Value);
+        var directory = _inspector.At(task.TaskId.Value);
         Directory.CreateDirectory(
             directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         Directory.CreateDirectory(TaskDirectory.MarkerDirectory(_options.Root));
@@ -269,9 +269,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     private bool IsInUse(string volume) => UserOf(volume) is not null;
 
-    private ProcessPlan? UserOf(string volume) => _observer.All().FirstOrDefault(plan =>
+    private ProcessPlan? UserOf(string volume) => _inspector.All().FirstOrDefault(plan =>
         plan.Sandbox.Mounts.Any(mount => mount.Volume == volume)
-        && _observer.Observe(plan).State == ContainerState.Running);
+        && _inspector.Observe(plan).State == ContainerState.Running);
 
     private static T GuardIo<T>(Func<T> work)
     {
@@ -293,10 +293,10 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);
     }
 
-    private ContainerObservation Observe(ProcessPlan plan) => _health.Track(plan, _observer.Observe(plan));
+    private ContainerObservation Observe(ProcessPlan plan) => _health.Track(plan, _inspector.Observe(plan));
 
     private List<PortConfig> PortsInUse() =>
-        [.. _observer.All().Where(plan => _observer.Observe(plan).State != ContainerState.Exited)
+        [.. _inspector.All().Where(plan => _inspector.Observe(plan).State != ContainerState.Exited)
             .SelectMany(plan => plan.Ports)];
 
     [LoggerMessage(LogLevel.Information, "Started task {TaskId} as process {Pid}")]

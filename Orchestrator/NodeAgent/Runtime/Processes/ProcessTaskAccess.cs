@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Runtime.TaskAccess;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Starts an <see cref="AccessHelper"/> for each command or copy, and connects the client to it.</summary>
-internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessObserver states) : ITaskAccess
+internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessInspector states) : ITaskAccess
 {
     public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct) =>
         RunHelperAsync(containerId, AccessRequests.Write(request), client, ct);

@@ -7,10 +7,10 @@ internal enum SandboxKind
     Host,
 
     /// <summary>Its own namespace, attached to the cluster's networks before the program starts.</summary>
-    Joined,
+    Attached,
 
     /// <summary>Its own namespace, with loopback only.</summary>
-    Alone,
+    Isolated,
 
     /// <summary>The namespace and DNS configuration of another task on this host.</summary>
     Shared,

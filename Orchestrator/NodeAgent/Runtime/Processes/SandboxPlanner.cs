@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Chooses a process task's network namespace: the host's, its own, or another task's (the owner's).</summary>
-internal sealed class SandboxPlanner(ProcessObserver observer)
+internal sealed class SandboxPlanner(ProcessInspector inspector)
 {
     /// <exception cref="RuntimeException">Rejected: unsupported here; Pending: the owner does not exist yet</exception>
     internal SandboxPlan Plan(RuntimeTask task)
@@ -27,7 +27,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
     {
         if (sandbox.Kind != SandboxKind.Shared)
             return;
-        if (observer.Plan(sandbox.Owner) is not { } owner || observer.Observe(owner).State != ContainerState.Running)
+        if (inspector.Plan(sandbox.Owner) is not { } owner || inspector.Observe(owner).State != ContainerState.Running)
             throw new RuntimeException(
                 RuntimeFailure.Pending,
                 $"waiting for task {sandbox.Owner} to run on this node: this task shares its network");
@@ -35,7 +35,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
 
     private SandboxPlan PlanShared(SharedSource shared)
     {
-        var owner = observer.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
+        var owner = inspector.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
         return owner.Sandbox.Kind switch
         {
             SandboxKind.Host => SandboxPlan.Host,
@@ -51,7 +51,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
                 $"network {unsupported.Name} uses the Docker driver {unsupported.EngineDriver}, but this node runs "
                 + "tasks as plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
-        return new SandboxPlan(SandboxKind.Joined)
+        return new SandboxPlan(SandboxKind.Attached)
         {
             Attachments = [.. task.Networks.Select(network => network.Attachment)],
             ResolverFile = task.ResolverFile,
@@ -62,7 +62,7 @@ internal sealed class SandboxPlanner(ProcessObserver observer)
     private static SandboxPlan PlanIsolated(RuntimeTask task)
     {
         RequireRoot("a network of its own");
-        return new SandboxPlan(SandboxKind.Alone) { Hosts = Hosts(task, address: null) };
+        return new SandboxPlan(SandboxKind.Isolated) { Hosts = Hosts(task, address: null) };
     }
 
     /// <summary>The host's own hosts file could shadow service names, and map the task's name to the host.</summary>

@@ -41,7 +41,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     {
         if (plan.Kind == SandboxKind.Shared)
             Owner()?.RestoreFiles(pid);
-        if (plan.Kind is not (SandboxKind.Joined or SandboxKind.Alone)) // only these have their own network namespace
+        if (plan.Kind is not (SandboxKind.Attached or SandboxKind.Isolated)) // only these have their own network namespace
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
@@ -119,7 +119,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
             MountDnsFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // the namespace is private
             BringUpLoopback();
-            return plan.Kind == SandboxKind.Alone || AwaitConfirmation();
+            return plan.Kind == SandboxKind.Isolated || AwaitConfirmation();
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {

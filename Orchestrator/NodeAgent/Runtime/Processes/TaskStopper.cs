@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Stops process tasks, even if their shim (the supervising parent, as in containerd) was killed.</summary>
-internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
+internal sealed class TaskStopper(ProcessInspector states, TimeProvider time)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 

@@ -4,7 +4,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Periodically inspects all tasks: finds unreported changes, and kills tasks whose shim was killed.</summary>
 /// <remarks>It also restores the resolver and hosts mounts of tasks with their own network.</remarks>
-internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, ContainerObservation> observe)
+internal sealed class TaskSweep(ProcessInspector states, Func<ProcessPlan, ContainerObservation> observe)
 {
     private Dictionary<string, ContainerObservation> _last = new(StringComparer.Ordinal);
 

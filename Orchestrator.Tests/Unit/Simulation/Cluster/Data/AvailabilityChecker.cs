@@ -47,7 +47,7 @@ internal sealed class AvailabilityChecker(DataScenario scenario)
                 CheckMember(stop);
             else if (BudgetFor(stop) is not { } budget)
                 continue;
-            else if (service.Spec.Mode.IsPerNode)
+            else if (service.Spec.Mode.IsGlobal)
                 CheckGlobal(stop, budget);
             else
                 CheckReplicated(stop, budget);

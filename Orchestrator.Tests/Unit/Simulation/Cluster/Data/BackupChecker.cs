@@ -37,7 +37,7 @@ internal sealed class BackupChecker(DataScenario scenario)
             if (run.Phase != BackupPhase.Succeeded || earlier[run.Id].IsFinished)
                 continue;
             var snapshot = scenario.Restic[run.Snapshot];
-            Require(snapshot.Volume == EngineNames.Of(run.Namespace, run.Volume), $"{run.Subject} has {snapshot}");
+            Require(snapshot.Volume == EngineNames.Of(run.Namespace, run.Volume), $"{run.TargetKey} has {snapshot}");
             if (run.IsRestore)
             {
                 Restored(before, run, snapshot);

@@ -128,7 +128,7 @@ internal sealed class DataFaults(DataScenario scenario)
     private void BackUpCluster()
     {
         Cluster.Trace(() => "$ cluster backup");
-        var backup = BackupImage.Of(scenario.State, scenario.Now);
+        var backup = SerializedBackup.Of(scenario.State, scenario.Now);
         scenario.Later(30, 180, () => RestoreCluster(backup.Restore()));
     }
 
@@ -146,6 +146,6 @@ internal sealed class DataFaults(DataScenario scenario)
         scenario.Availability.ManagersReplaced();
         Cluster.ReplaceManagers();
         // Simulated managers have no agent, and so no node.
-        Cluster.Load(StateImage.Of(StateStore.After(old, first, out _)!).Objects.RemoveAll(row => row.Key == manager.Key));
+        Cluster.Load(SerializedState.Of(StateStore.After(old, first, out _)!).Objects.RemoveAll(row => row.Key == manager.Key));
     }
 }

@@ -130,7 +130,7 @@ internal sealed class DataScenario
     {
         foreach (var change in transaction.Changes)
             if (IsJudged(change))
-                _decidedOn[(change.Table, change.Key, change.BasedOn)] = state;
+                _decidedOn[(change.Table, change.Key, change.BaseVersion)] = state;
     }
 
     private static bool IsJudged(Change change) => change.Value is ServiceTask task

@@ -151,12 +151,12 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
                 && scenario.HostOf(copy.NodeId).Storage!.Find(VolumeReference.To(copy)) is null))
                 yield return new VolumeCommands(scenario, copy.Name).Reset;
         // Tasks that were stopped before their first start leave empty copies, between which only a user may choose.
-        foreach (var mount in State.Tasks.Values.Where(State.IsUnplaced).SelectMany(task => VolumeMounts.Of(State, task)))
+        foreach (var mount in State.Tasks.Values.Where(State.IsUnscheduled).SelectMany(task => VolumeMounts.Of(State, task)))
             if (scenario.Writes.MayBeEmpty(mount.Name) && !State.Volumes.Values.Any(copy => copy.Name == mount.Name)
                 && State.Nodes.Values.Count(node => node.Description.Volumes?.Find(mount.Name) is not null) > 1)
                 yield return new VolumeCommands(scenario, mount.Name).Reset;
         // A restore of one volume to another node warns that its task needs the other one there too.
-        foreach (var task in State.Tasks.Values.Where(State.IsUnplaced))
+        foreach (var task in State.Tasks.Values.Where(State.IsUnscheduled))
             if (VolumeMounts.Of(State, task).SelectMany(mount => CurrentCopies.Of(State, mount.Name)).ToList() is [var first, var second]
                 && first.NodeId != second.NodeId && State.All(StoredKinds.VolumeMoves).Values.All(move => move.IsFinished))
                 yield return () => new VolumeCommands(scenario, second.Name).Move(scenario.HostOf(first.NodeId));
@@ -286,7 +286,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     private void Rebalance() => scenario.Api.Write("", "rebalance", manager =>
     {
-        var (state, now) = (manager.State.Unscoped, manager.Time.GetUtcNow());
+        var (state, now) = (manager.State.AllNamespaces, manager.Time.GetUtcNow());
         var scope = new RebalanceScope(state.Services.Values, MaxMoves: 5, WithLocalData: false);
         return Rebalancer.Evict(Rebalancer.Plan(state, scope, now, UsageSnapshot.Empty).Moves, now);
     });
@@ -302,7 +302,7 @@ internal sealed class DataWorkload(DataScenario scenario) : IWorkload
 
     private void PruneImages(TimeSpan minAge) => scenario.Api.Write("", "image prune", manager =>
     {
-        var state = manager.State.Unscoped;
+        var state = manager.State.AllNamespaces;
         foreach (var host in Cluster.Hosts.Where(host => host.Agent is { HasSession: true }))
             host.Storage!.PruneImages(
                 [.. ImageCatalog.NeededImages(state), .. ImageCatalog.AwaitingDeployment(state)], minAge);

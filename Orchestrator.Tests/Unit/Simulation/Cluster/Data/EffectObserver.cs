@@ -40,7 +40,7 @@ internal sealed class EffectObserver(DataScenario scenario)
             scenario.Count(Effect.MistypedConstraint);
         if (service.UpdateStatus is not { } status || old?.State == status.State)
             return;
-        if (status.State == UpdateState.Completed && service.Spec.Mode.IsPerNode)
+        if (status.State == UpdateState.Completed && service.Spec.Mode.IsGlobal)
             scenario.Count(Effect.GlobalUpdate);
         var isCanary = status.Message.Contains("canary", StringComparison.Ordinal);
         if (status.State == UpdateState.Completed)
@@ -62,11 +62,11 @@ internal sealed class EffectObserver(DataScenario scenario)
         var cluster = scenario.Cluster;
         foreach (var copy in StateChanges.Written(before.Volumes, after.Volumes))
             cluster.Trace(() => $"copy {copy.Key}: {(copy.IsStale ? "stale" : "current")}, id {copy.Id}, "
-                + $"generation {copy.Generation} {copy.Lock?.Reason} {copy.Removal} {copy.Warning}");
+                + $"generation {copy.Generation} {copy.Lock?.Reason} {copy.RemovalId} {copy.Warning}");
         foreach (var copy in StateChanges.Deleted(before.Volumes, after.Volumes))
             cluster.Trace(() => $"copy {copy.Key} is forgotten");
         foreach (var run in StateChanges.Written(before.All(StoredKinds.BackupRuns), after.All(StoredKinds.BackupRuns)))
-            cluster.Trace(() => $"{(run.IsRestore ? "restore" : "backup")} {run.Id[..6]} of {run.Subject}: "
+            cluster.Trace(() => $"{(run.IsRestore ? "restore" : "backup")} {run.Id[..6]} of {run.TargetKey}: "
                 + $"{run.Phase} {run.Snapshot} {run.Waiting} {run.Error} {run.Warning}");
         var moves = StateChanges.Written(before.All(StoredKinds.VolumeMoves), after.All(StoredKinds.VolumeMoves));
         foreach (var move in moves)

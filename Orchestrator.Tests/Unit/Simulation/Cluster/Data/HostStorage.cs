@@ -9,8 +9,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
 {
     private static readonly TimeSpan WriteInterval = TimeSpan.FromSeconds(1);
 
-    public static readonly AgentAbilities AllAbilities =
-        Enum.GetValues<AgentAbilities>().Aggregate((all, ability) => all | ability);
+    public static readonly AgentCapabilities AllAbilities =
+        Enum.GetValues<AgentCapabilities>().Aggregate((all, ability) => all | ability);
 
     private readonly SortedDictionary<string, DiskVolume> _volumes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, PushedImage> _images = new(StringComparer.Ordinal);
@@ -26,7 +26,7 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     public NodeDescription AddTo(NodeDescription description) => description with
     {
         Runtime = "docker",
-        Abilities = AllAbilities,
+        Capabilities = AllAbilities,
         Networking = new(),
         EngineLabels = StringMap.Empty.Add(PushedImage.SupportLabel, "1")
             .AddRange(_images.Values.Select(image => image.ToLabel())),
@@ -107,8 +107,8 @@ internal sealed class HostStorage(DataScenario scenario, Host host)
     {
         _identities = requests.Identities;
         _removals = [.. requests.Removals.Select(request =>
-            _removals.FirstOrDefault(done => done.Removal == request.Id)
-            ?? new VolumeRemovalResult { Removal = request.Id, Error = Remove(request.Volume) })];
+            _removals.FirstOrDefault(done => done.RemovalId == request.Id)
+            ?? new VolumeRemovalResult { RemovalId = request.Id, Error = Remove(request.Volume) })];
         Changed();
     }
 

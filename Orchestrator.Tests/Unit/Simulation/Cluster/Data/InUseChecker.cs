@@ -13,14 +13,14 @@ internal sealed class InUseChecker(DataScenario scenario)
     /// <summary>From a push until its deployment is stored.</summary>
     private static readonly TimeSpan DeploymentTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>By <see cref="Volume.Removal"/>.</summary>
+    /// <summary>By <see cref="Volume.RemovalId"/>.</summary>
     private readonly Dictionary<string, StateSnapshot> _decidedOn = new(StringComparer.Ordinal);
 
     public void Proposed(StateSnapshot state, Transaction transaction)
     {
         foreach (var change in transaction.Changes)
-            if (change.Value is Volume { Removal.Length: > 0 } copy)
-                _decidedOn.TryAdd(copy.Removal, state);
+            if (change.Value is Volume { RemovalId.Length: > 0 } copy)
+                _decidedOn.TryAdd(copy.RemovalId, state);
     }
 
     public void Committed(StateSnapshot before, StateSnapshot after)
@@ -48,9 +48,9 @@ internal sealed class InUseChecker(DataScenario scenario)
         }
         // A service that is created during the request counts as later: it gets a new volume.
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
-            if (old is { IsActive: true, Lock: not { IsLoading: true } } && copy.Removal.Length > 0) // a load is provisional
+            if (old is { IsActive: true, Lock: not { IsLoading: true } } && copy.RemovalId.Length > 0) // a load is provisional
                 RequireUnused($"volume {copy.Name}", spec => Specs.VolumesOf(spec).Contains(copy.Name)
-                    && _decidedOn[copy.Removal].In(spec.Namespace).ServiceNamed(spec.Name) is not null);
+                    && _decidedOn[copy.RemovalId].In(spec.Namespace).ServiceNamed(spec.Name) is not null);
     }
 
     public void ImageRemoved(string image, DateTimeOffset pushedAt)
@@ -82,7 +82,7 @@ internal sealed class InUseChecker(DataScenario scenario)
         spec.Namespace == secret.Namespace
         && spec.Labels.GetValueOrDefault(WorkloadLabels.PullSecrets, "").Split(',').Contains(secret.Name);
 
-    private static bool Names(ImmutableArray<FileReference> files, TaskFile file) =>
+    private static bool Names(ImmutableArray<FileReference> files, SecretOrConfig file) =>
         files.Any(one => one.Id == file.Id);
 
     private void RequireUnused(string subject, Func<ServiceSpec, bool> needs)

@@ -93,7 +93,7 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
         var kind = scenario.Any([FileKind.Secret, FileKind.Config]);
         foreach (var file in kind.All(State))
             scenario.Api.Send(space, $"{kind.Name} rm {file.Name}",
-                manager => TaskFileWrites.RemoveAsync(manager, kind, file.Name, retains: false, None));
+                manager => SecretOrConfigWrites.RemoveAsync(manager, kind, file.Name, retains: false, None));
         scenario.Api.Send(space, "network prune", manager => NetworkWrites.PruneAsync(manager, _ => true, None));
     }
 
@@ -107,7 +107,7 @@ internal sealed class ServiceCommands(DataScenario scenario, string space)
     private static async Task<FileReference> CreateFileAsync(ManagerContext manager, FileKind kind, string name)
     {
         var file = kind.New(new FileId(manager.Ids.Next()), name) with { Data = "content"u8.ToArray() };
-        await TaskFileWrites.CreateAsync(manager, kind, file, None);
+        await SecretOrConfigWrites.CreateAsync(manager, kind, file, None);
         return new FileReference { Id = file.Id, Name = name, Target = $"/{kind.Name}" };
     }
 }

@@ -52,12 +52,12 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
     /// <summary>Removes every copy that Docker's route allows.</summary>
     public void RemoveInEngines() => Write("docker volume rm", manager =>
     {
-        var state = manager.State.Unscoped;
+        var state = manager.State.AllNamespaces;
         if (!state.Services.Values.Any(service => Specs.VolumesOf(service.Spec).Contains(name)))
             return [];
         foreach (var host in ReadyHosts(state))
             foreach (var volume in host.Storage!.Volumes.Values.Where(volume => volume.Name == name).ToArray())
-                if (new InUse(state).Volumes.RefusalFor(state.Node(host.Id)!, volume.Entry.Name) is null)
+                if (new InUse(state).Volumes.RejectionFor(state.Node(host.Id)!, volume.Entry.Name) is null)
                     host.Storage.TryDelete(volume);
         return [];
     });
@@ -65,11 +65,11 @@ internal sealed class VolumeCommands(DataScenario scenario, string name)
     /// <summary>A standalone container reads the volume on each node that accepts it.</summary>
     public void Read() => Write("docker run --volume", manager =>
     {
-        var state = manager.State.Unscoped;
+        var state = manager.State.AllNamespaces;
         if (scenario.Writes.ExpectedIn(name) is null)
             return [];
         foreach (var host in ReadyHosts(state))
-            if (CurrentCopies.On(state, host.Id, name) is { Refusal: "" } resolved)
+            if (CurrentCopies.On(state, host.Id, name) is { Rejection: "" } resolved)
             {
                 var volume = host.Storage!.Volumes.GetValueOrDefault(resolved.EngineName);
                 scenario.Writes.RequireCurrent($"a standalone container on {host.Id}", name, volume);

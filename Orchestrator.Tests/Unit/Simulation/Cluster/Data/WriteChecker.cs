@@ -87,7 +87,7 @@ internal sealed class WriteChecker(DataScenario scenario)
     public Change[] Discarding(IEnumerable<Change> changes)
     {
         Change[] all = [.. changes];
-        _discarded.UnionWith(all.Select(change => (change.Key, change.BasedOn)));
+        _discarded.UnionWith(all.Select(change => (change.Key, change.BaseVersion)));
         return all;
     }
 
@@ -119,10 +119,10 @@ internal sealed class WriteChecker(DataScenario scenario)
         foreach (var (old, copy) in StateChanges.Updated(before.Volumes, after.Volumes))
         {
             // With the stale copies, a user removes the evidence that outranks a copy which is reported later.
-            if (old.IsStale && copy.Removal.Length > 0 && _replaced.Contains(copy.Name)
+            if (old.IsStale && copy.RemovalId.Length > 0 && _replaced.Contains(copy.Name)
                 && after.Nodes.Values.Any(node => node.Description.Volumes is { IsFromBackup: true }))
                 _undecided.Add(copy.Name);
-            if (old.Removal.Length > 0 && copy.IsActive)
+            if (old.RemovalId.Length > 0 && copy.IsActive)
                 _undecided.Add(copy.Name); // the node has refused the removal
             if (!old.IsActive || copy.IsActive || !_discarded.Contains((old.Key, old.Meta.Version)))
                 continue;

@@ -24,7 +24,7 @@ internal sealed class OutcomeChecker(SimulatedCluster cluster, ICollection<strin
     public void Proposed(StateSnapshot state, Transaction transaction)
     {
         foreach (var change in transaction.Changes.Where(change => change.Table == Table.StackRevisions))
-            _decidedOn[(change.Key, change.BasedOn)] = state;
+            _decidedOn[(change.Key, change.BaseVersion)] = state;
     }
 
     public void Committed(StateSnapshot before, StateSnapshot after)

@@ -96,9 +96,9 @@ internal sealed class Pipelines(SimulatedCluster cluster) : IWorkload
                 Phase = DeploymentPhases.Prune, RemovedKind = StackChangeDto.Service,
             }),
         ];
-        var search = new WriteOrder(commit.Scratch, writes) { MayTakeOverRoutes = true };
+        var search = new WriteOrder(commit.DryRun, writes) { MayTakeOverRoutes = true };
         if (await search.FindAsync(None) is null)
-            throw search.Refusals.Values.First();
+            throw search.Rejections.Values.First();
         await commit.TryStoreAsync(search, writes, specs.ToLookup(_ => "", spec => spec.Name), new() { Stack = Stack }, None);
     });
 

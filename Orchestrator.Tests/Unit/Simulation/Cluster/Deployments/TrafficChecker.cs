@@ -19,7 +19,7 @@ internal sealed class TrafficChecker(ICollection<string> effects)
             from service in state.Services.Values
             let routes = ServiceRoutes.Of(state, service.Id, before: null)
             where routes?.Service?.Http is { Routes.IsEmpty: false }
-            select (Service: service, Http: routes.Service!.Http!, Serving: routes.Tasks.Values.Where(task => task.Serves).ToList())).ToList();
+            select (Service: service, Http: routes.Service!.Http!, Serving: routes.Tasks.Values.Where(task => task.IsReady).ToList())).ToList();
         foreach (var (service, http, serving) in sites)
             foreach (var task in serving)
                 CheckTask(state, service, http, task);

@@ -24,8 +24,8 @@ internal sealed class CutoverPlan
         foreach (var service in services)
             AddService(service, data);
         Findings.AddRange(data.Findings);
-        Findings.AddRange(LingeringTasks(state.Old, state.New.Engines).Where(leftover => leftover.IsStuck)
-            .Select(leftover => ImportFinding.Blocker(Title, leftover.Text)));
+        Findings.AddRange(LingeringTasks(state.Old, state.New.Engines).Where(remaining => remaining.IsStuck)
+            .Select(remaining => ImportFinding.Blocker(Title, remaining.Text)));
         AddLinkFindings(links);
         AddAttachedContainerFindings(services);
         Findings = [.. Findings.Distinct()];
@@ -73,11 +73,11 @@ internal sealed class CutoverPlan
     }
 
     /// <summary>Finds Swarm tasks that may still run. The caller passes freshly read Swarm and engine state.</summary>
-    public IEnumerable<Leftover> LingeringTasks(OldSwarm old, HostContainers engines)
+    public IEnumerable<RemainingTask> LingeringTasks(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
         var pending = Services.FindAll(move => !move.Old.HasLeftSwarm);
-        return new Leftovers(old.Nodes, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
+        return new RemainingTasks(old.Nodes, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
             pending.SelectMany(move => old.TasksOf(move.Old)), container => ids.Contains(container.ServiceId),
             pending.SelectMany(move => move.DataHosts)).Distinct();
     }

@@ -94,8 +94,8 @@ internal sealed class ObjectPlan
         if (node.Spec.Role != found.Spec.Role)
             Findings.Add(new(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {found.Spec.Role} in swarmnet"));
         foreach (var (name, value) in found.Spec.Labels ?? ImmutableDictionary<string, string>.Empty)
-            if (labels.Remove(name, out var wanted) && wanted != value)
-                WarnExisting(subject, $"its label {name} is {wanted} in Swarm, and stays {value} in swarmnet");
+            if (labels.Remove(name, out var desired) && desired != value)
+                WarnExisting(subject, $"its label {name} is {desired} in Swarm, and stays {value} in swarmnet");
         if (labels.Count > 0)
             Labels.Add(new(found, labels));
     }
@@ -182,8 +182,8 @@ internal sealed class ObjectPlan
             Findings.Add(new(subject, "swarmnet's secret of that name is used"));
     }
 
-    private static TaskFileDto? Find(IEnumerable<TaskFileDto> files, TaskFileDto wanted) =>
-        files.FirstOrDefault(file => file.Spec.Name == wanted.Spec.Name);
+    private static TaskFileDto? Find(IEnumerable<TaskFileDto> files, TaskFileDto desired) =>
+        files.FirstOrDefault(file => file.Spec.Name == desired.Spec.Name);
 
     private void WarnExisting(string subject, string text) =>
         Findings.Add(ImportFinding.Warning(ImportRisks.Existing, subject, text));

@@ -147,8 +147,8 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         var imageVolumes = state.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
             .SelectMany(container => container.Volumes)
             .Where(mount => IsAnonymousName(mount.Source) && mounts.TrueForAll(other => other.Source != mount.Source));
-        var temporary = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Temporary);
-        var targets = temporary.Select(storage => storage.Mount).Concat(imageVolumes).Select(mount => mount.Target);
+        var anonymous = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Anonymous);
+        var targets = anonymous.Select(storage => storage.Mount).Concat(imageVolumes).Select(mount => mount.Target);
         foreach (var target in targets.Distinct())
             if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // the service's import has not begun
                 findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "

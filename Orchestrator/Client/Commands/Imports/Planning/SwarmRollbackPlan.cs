@@ -78,8 +78,8 @@ internal sealed class SwarmRollbackPlan
         foreach (var service in cutOver)
             AddStep(service);
         AddServiceFindings(cutOver, notCutOver: state.ServicesOf(units).Except(cutOver));
-        Findings.AddRange(RemainingSwarmnetTasks(state.New).Where(leftover => leftover.IsStuck)
-            .Select(leftover => ImportFinding.Blocker(string.Join(", ", Units), leftover.Text)));
+        Findings.AddRange(RemainingSwarmnetTasks(state.New).Where(remaining => remaining.IsStuck)
+            .Select(remaining => ImportFinding.Blocker(string.Join(", ", Units), remaining.Text)));
         AddLinkFindings();
         Findings = [.. Findings.Distinct()];
     }
@@ -102,12 +102,12 @@ internal sealed class SwarmRollbackPlan
         && ServicesToRemove.All(item => item.Id != service.Id));
 
     /// <summary>The swarmnet tasks and containers that may still write data, in a refreshed cluster state.</summary>
-    public IEnumerable<Leftover> RemainingSwarmnetTasks(NewCluster cluster)
+    public IEnumerable<RemainingTask> RemainingSwarmnetTasks(NewCluster cluster)
     {
         var ids = Services.SelectMany(step => step.Record.Removed).ToHashSet();
         var names = Services.Select(step => step.Old.Name).ToHashSet();
         var hosts = Services.Where(step => step.Record.HasLeftSwarm).SelectMany(step => step.Nodes);
-        return new Leftovers(cluster.Nodes, cluster.Engines, HostOf, _state.AssumedDown.Contains).Of(
+        return new RemainingTasks(cluster.Nodes, cluster.Engines, HostOf, _state.AssumedDown.Contains).Of(
             cluster.Tasks.Where(task => ids.Contains(task.ServiceId ?? "")),
             item => item.IsSwarmnet && (ids.Contains(item.ServiceId) || names.Contains(item.ServiceName)),
             hosts.Select(_state.HostOf).OfType<string>()).Distinct();
@@ -115,10 +115,10 @@ internal sealed class SwarmRollbackPlan
 
     /// <summary>The tasks that an interrupted cutover is still stopping. A rollback now would duplicate them.</summary>
     /// <remarks>Unreachable nodes do not delay the rollback here, because swarmnet never ran the service.</remarks>
-    public IEnumerable<Leftover> RemainingSwarmTasks(OldSwarm old, HostContainers engines)
+    public IEnumerable<RemainingTask> RemainingSwarmTasks(OldSwarm old, HostContainers engines)
     {
         var stopping = Services.Where(step => step.Old.Record!.Phase == CutoverPhase.Stopping).ToList();
-        return new Leftovers(old.Nodes, engines, _state.HostOf, _ => true).Of(
+        return new RemainingTasks(old.Nodes, engines, _state.HostOf, _ => true).Of(
             stopping.SelectMany(step => old.TasksOf(step.Old)),
             container => stopping.Exists(step => step.Old.Id == container.ServiceId), []);
     }

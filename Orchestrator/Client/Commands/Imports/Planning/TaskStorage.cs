@@ -16,7 +16,7 @@ internal enum StorageKind
     Remote,
 
     /// <summary>A new volume for each task.</summary>
-    Temporary,
+    Anonymous,
 
     /// <summary>The name has a template whose value is different in swarmnet, or unknown.</summary>
     Renamed,
@@ -48,7 +48,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
             if (!isBind && mount.Type != "volume")
                 continue;
             if (UsesPlaceholder(name, ".Task.ID") || UsesPlaceholder(name, ".Task.Name"))
-                yield return new(StorageKind.Temporary, name, mount);
+                yield return new(StorageKind.Anonymous, name, mount);
             else if (HostnamePlaceholder().Replace(name, "").Contains("{{", StringComparison.Ordinal)) // unexpanded
                 yield return new(StorageKind.Renamed, name, mount);
             else if (!isBind)
@@ -72,7 +72,7 @@ internal sealed partial record TaskStorage(StorageKind Kind, string Name, MountD
         if (kind != StorageKind.Local)
             return kind;
         if (name.Length == 0)
-            return StorageKind.Temporary; // an anonymous volume
+            return StorageKind.Anonymous; // an anonymous volume
         return UsesPlaceholder(name, ".Node.Hostname") ? StorageKind.HostPath : StorageKind.Local;
     }
 

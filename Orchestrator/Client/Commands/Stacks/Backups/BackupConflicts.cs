@@ -10,14 +10,14 @@ internal static class BackupConflicts
 {
     /// <exception cref="CliException">the deployment must not be sent</exception>
     public static async Task CheckAsync(
-        Invocation run, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
+        Invocation cli, StackPlan plan, StackState state, StackChanges changes, CancellationToken ct)
     {
         if (!plan.Backups.IsEmpty)
-            await run.Api.RequireBackupFeatureAsync("a backup policy in a Compose file or a claim", ct);
+            await cli.Api.RequireBackupFeatureAsync("a backup policy in a Compose file or a claim", ct);
         if (!plan.Backups.IsEmpty && state.Backups is null)
-            await run.Api.ListBackupPoliciesAsync(ct); // reports the missing permission
+            await cli.Api.ListBackupPoliciesAsync(ct); // reports the missing permission
         var stored = state.Backups ?? [];
-        var rotated = steps.Secrets.Where(file => file.Kind == FileStepKind.Replace).Select(file => file.Name)
+        var rotated = changes.Secrets.Where(file => file.Kind == FileChangeKind.Replace).Select(file => file.Name)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         // A restic repository still needs its old password after the secret is rotated. That is an error if a stack
         // declares the policy and it already has backups. Otherwise it is a warning.
@@ -28,16 +28,16 @@ internal static class BackupConflicts
             throw new CliException(
                 ExitCode.Conflict, $"{PasswordChange(declared)}, so nothing was sent", null,
                 "Deploy the previous password. To change it, add the new one with restic key add, and then run: "
-                + run.Hints.Apply($"swarmnet secret update {declared.Repository.PasswordSecret} FILE"));
+                + cli.Hints.Apply($"swarmnet secret update {declared.Repository.PasswordSecret} FILE"));
         string[] warnings =
         [
             .. atRisk.Select(policy => $"{PasswordChange(policy)}: an existing repository needs restic key add first"),
-            .. steps.Backups.SelectMany(step => WarningsOf(step, stored)),
-            .. steps.RemovedBackups.Select(RemovalWarning),
-            .. steps.UndeclaredBackups.Select(policy => $"the backup policy of volume {policy.Volume} is no longer in "
+            .. changes.Backups.SelectMany(change => WarningsOf(change, stored)),
+            .. changes.RemovedBackups.Select(RemovalWarning),
+            .. changes.UndeclaredBackups.Select(policy => $"the backup policy of volume {policy.Volume} is no longer in "
                 + "the files, but stays in effect: remove it with --prune"),
         ];
-        ServiceUpdateCalls.Warn(run, warnings);
+        ServiceUpdateCalls.Warn(cli, warnings);
     }
 
     public static string RemovalWarning(BackupPolicyDto policy) => AdviceFor(policy).Removed();
@@ -45,21 +45,21 @@ internal static class BackupConflicts
     private static string PasswordChange(BackupPolicyDto policy) =>
         $"the files change secret {policy.Repository.PasswordSecret}, which opens the backups of {policy.Volume}";
 
-    private static IEnumerable<string> WarningsOf(BackupPolicyStep step, IReadOnlyList<BackupPolicyDto> stored)
+    private static IEnumerable<string> WarningsOf(BackupPolicyChange change, IReadOnlyList<BackupPolicyDto> stored)
     {
-        if (step.Before is not { } before)
+        if (change.Current is not { } current)
         {
-            foreach (var other in stored.Where(item => item.Stack != step.Wanted.Stack).Select(item => item.Volume))
-                if (SlotTemplates.Matches(other, step.Volume) || SlotTemplates.Matches(step.Volume, other))
-                    yield return $"the backup policy of {step.Volume} overlaps that of {other}, which is not in the "
+            foreach (var other in stored.Where(item => item.Stack != change.Desired.Stack).Select(item => item.Volume))
+                if (SlotTemplates.Matches(other, change.Volume) || SlotTemplates.Matches(change.Volume, other))
+                    yield return $"the backup policy of {change.Volume} overlaps that of {other}, which is not in the "
                         + "files: the exact name takes precedence";
             yield break;
         }
-        if (before.Stack is null)
-            yield return $"the files replace the backup policy of volume {step.Volume}, which was set by a command "
-                + $"({string.Join("; ", step.Differences)})";
-        var next = step.Wanted.Repository;
-        if (AdviceFor(before).MovedTo(next.Location, next.PasswordSecret) is { } moved)
+        if (current.Stack is null)
+            yield return $"the files replace the backup policy of volume {change.Volume}, which was set by a command "
+                + $"({string.Join("; ", change.Differences)})";
+        var next = change.Desired.Repository;
+        if (AdviceFor(current).MovedTo(next.Location, next.PasswordSecret) is { } moved)
             yield return moved;
     }
 

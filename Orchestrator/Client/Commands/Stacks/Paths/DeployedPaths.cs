@@ -35,13 +35,13 @@ internal sealed class DeployedPaths(
     private IEnumerable<string> MountedVolumePaths => services.SelectMany(spec => spec.Mounts())
         .Select(mount => mount.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel)).OfType<string>();
 
-    public static async Task<DeployedPaths> ReadAsync(Invocation run, string stack, CancellationToken ct)
+    public static async Task<DeployedPaths> ReadAsync(Invocation cli, string stack, CancellationToken ct)
     {
-        var bindings = await run.Api.ListPathsAsync(ct);
-        var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
+        var bindings = await cli.Api.ListPathsAsync(ct);
+        var services = await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
         // A custom role may lack permission to list volumes. Then only the volumes that the services mount are known.
         var listed = bindings.AcceptsUploads
-            ? await OptionalCall.TryAsync(() => run.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
+            ? await OptionalCall.TryAsync(() => cli.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
             : null;
         var volumes = listed ?? [];
         return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes.Select(volume => volume.Name));

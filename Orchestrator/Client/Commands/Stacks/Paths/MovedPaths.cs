@@ -11,7 +11,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 internal static class MovedPaths
 {
     /// <exception cref="CliException">the data may be in an unmounted volume named after an old path</exception>
-    public static StackPlan KeepOldPaths(Invocation run, StackPlan plan, DeployedPaths deployed)
+    public static StackPlan KeepOldPaths(Invocation cli, StackPlan plan, DeployedPaths deployed)
     {
         var plannedPaths = plan.ProjectPaths.Values.ToHashSet();
         // A path has moved if the same mount was deployed with a similar path, which the plan no longer uses.
@@ -24,7 +24,7 @@ internal static class MovedPaths
                 && !deployed.HasVolumeForPath(name)
             select (Name: name, Old: old)).Distinct().ToList();
         foreach (var (name, old) in moves)
-            run.Error.WriteLine($"{name} was {old}, and keeps the data of that path.");
+            cli.Error.WriteLine($"{name} was {old}, and keeps the data of that path.");
         var keptPaths = plan.ProjectPaths.Select(path => KeyValuePair.Create(path.Key, KeptPathOf(path.Value)));
         plan = plan with { ProjectPaths = plan.ProjectPaths.SetItems(keptPaths) };
         RequireNoFormerVolume(plan, deployed);

@@ -16,7 +16,7 @@ internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, strin
 }
 
 /// <summary>A container's mount of a <see cref="PathRoot"/>, or of a subpath of it.</summary>
-internal sealed record PathMount(PathUse Use, PathRoot Root, string Target, string Subpath)
+internal sealed record PathMount(ProjectMount Use, PathRoot Root, string Target, string Subpath)
 {
     /// <summary>Adds nested mount points to the upload, because Docker cannot create them if it is read-only.</summary>
     public void AddMountPoints(List<PathMount> all)

@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Stacks.Paths;
 /// upload: a secret that contains the local files and is mounted read-only.
 /// </summary>
 /// <param name="bindMounts">the bind mounts to replace. Their names are relative paths, such as <c>./data</c></param>
-internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> bindMounts)
+internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths deployed, List<ProjectMount> bindMounts)
 {
     public const string PopulateHint =
         "If the image has these files, remove the mount. If tasks only read them, add :ro. "
@@ -44,7 +44,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
 
     /// <summary>Whether a path that is mounted without <c>:ro</c> looks like configuration. Such a path is uploaded,
     /// because a volume would tie its tasks to one node.</summary>
-    public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
+    public static bool IsConfiguration(StackPlan plan, IEnumerable<ProjectMount> writers, LocalTree tree) =>
         tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source)
             && (tree.IsFile || IsConfigurationFolder(use.Target, tree)));
 
@@ -65,12 +65,12 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <exception cref="CliException">a path cannot be uploaded</exception>
     public StackPlan Apply()
     {
-        _warnings.ForEach(warning => run.Error.WriteLine($"Warning: {warning}"));
+        _warnings.ForEach(warning => cli.Error.WriteLine($"Warning: {warning}"));
         ComposeProblem[] errors = [.. _rejections.Select(item => item.Error), .. _errors];
         if (errors.Length > 0)
             throw ComposeFiles.ErrorOf(ExitCode.Usage, errors, areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
-            run.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
+            cli.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
         foreach (var use in bindMounts)
             use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
         foreach (var mount in _mounts)
@@ -144,7 +144,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     }
 
     /// <summary>An uploaded file or empty path stays an upload at this target unless <c>:rw</c> is set.</summary>
-    private bool RemainsUpload(PathUse use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
+    private bool RemainsUpload(ProjectMount use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
         && (!tree.HasFiles || tree.IsFile)
         && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
 
@@ -170,12 +170,12 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var relative = PathNames.RelativePath(use.Name, name)
             ?? string.Join('/', PathNames.RelativePath(name, use.Name)!.Split('/').Select(_ => ".."));
         return LocalTree.Read(
-            run.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(use.Source, relative))),
+            cli.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(use.Source, relative))),
             [.. VolumesInside(name).Select(item => item.Relative)]);
     }
 
     /// <summary>Also mounts the volumes nested in the folder, unless another mount covers their target.</summary>
-    private IEnumerable<PathMount> MountsFor(PathUse use)
+    private IEnumerable<PathMount> MountsFor(ProjectMount use)
     {
         var outer = EnclosingVolume(use.Name) ?? _roots.First(root => root.Name == use.Name);
         yield return new PathMount(use, outer, use.Target, PathNames.RelativePath(outer.Name, use.Name)!);

@@ -10,8 +10,8 @@ internal static class SyncedPaths
     /// <param name="uses">the stack's mounts of paths that are relative to the Compose file</param>
     /// <param name="rejected">the paths that are too large or unreadable</param>
     /// <returns>the mounts that stay bind mounts; empty if the fallback is not possible</returns>
-    public static async Task<List<PathUse>> FindAsync(
-        Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> rejected, CancellationToken ct)
+    public static async Task<List<ProjectMount>> FindAsync(
+        Invocation cli, DeployedPaths deployed, List<ProjectMount> uses, List<PathRoot> rejected, CancellationToken ct)
     {
         // A mounted parent of a rejected path stays a bind mount too, and so does every mount inside that parent.
         var overlapping = uses.FindAll(use => rejected.Exists(root => PathNames.Overlap(root.Name, use.Name)));
@@ -20,11 +20,11 @@ internal static class SyncedPaths
         if (bindMounts.Count == 0 || deployed.OverlappingVolumePaths([.. bindMounts.Select(use => use.Name)]).Count > 0)
             return [];
         var sources = bindMounts.Where(use => rejected.Exists(root => root.Name == use.Name)).Select(use => use.Source);
-        var nodes = (await run.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
+        var nodes = (await cli.Api.FindPathsAsync(sources.Distinct(), ct)).Nodes;
         if (nodes.Count == 0)
             return [];
         foreach (var root in rejected)
-            run.Error.WriteLine($"Warning: {root.Name} is not uploaded: {root.Tree.Problem}. Tasks mount the copy on "
+            cli.Error.WriteLine($"Warning: {root.Name} is not uploaded: {root.Tree.Problem}. Tasks mount the copy on "
                 + $"their node instead. These nodes have one: {string.Join(", ", nodes)}");
         return bindMounts;
     }

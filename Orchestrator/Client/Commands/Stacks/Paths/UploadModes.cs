@@ -20,33 +20,33 @@ internal static class UploadModes
 
     /// <param name="trees">the local files of each upload, by the name of its secret</param>
     public static async Task<StackPlan> ReuseAsync(
-        Invocation run, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees, CancellationToken ct)
+        Invocation cli, StackPlan plan, IReadOnlyDictionary<string, LocalTree> trees, CancellationToken ct)
     {
         if (trees.Count == 0)
             return plan;
-        var stored = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct);
+        var stored = await cli.Api.ListFilesAsync(SecretOrConfigClient.Secret, null, ct);
         var secrets = plan.Secrets.ToBuilder();
         foreach (var (index, file) in plan.Secrets.Index().Where(item => trees.ContainsKey(item.Item.Name)))
             secrets[index] = await ReuseAsync(
-                run, file, trees[file.Name], stored.FirstOrDefault(item => item.Spec.Name == file.Name), ct);
+                cli, file, trees[file.Name], stored.FirstOrDefault(item => item.Spec.Name == file.Name), ct);
         return plan with { Secrets = secrets.ToImmutable() };
     }
 
     /// <returns>the file to deploy; its Request is null if the stored secret is reused</returns>
     private static async Task<PlannedFile> ReuseAsync(
-        Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
+        Invocation cli, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {
-        var (request, localUmask) = (file.Request!, UmaskOf(run.Context, file.Location.Source.Path));
+        var (request, localUmask) = (file.Request!, UmaskOf(cli.Context, file.Location.Source.Path));
         var storedUmask = stored is null ? localUmask : UmaskOf(stored);
         if (storedUmask != localUmask)
         {
-            if (await StackState.HasSameDataAsync(run, stored!, request, ct))
+            if (await StackState.HasSameDataAsync(cli, stored!, request, ct))
                 return file with { Request = null };
             if (await StackState.HasSameDataAsync(
-                run, stored!, request with { Data = tree.PackWithUmask(localUmask, storedUmask) }, ct))
+                cli, stored!, request with { Data = tree.PackWithUmask(localUmask, storedUmask) }, ct))
             {
                 if (((localUmask ^ storedUmask) & GroupAndOtherRead) != 0)
-                    run.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "
+                    cli.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "
                         + $"checkout with umask {Format(storedUmask)} until its content changes");
                 return file with { Request = null };
             }

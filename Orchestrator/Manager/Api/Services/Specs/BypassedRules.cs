@@ -20,17 +20,17 @@ internal static class BypassedRules
         foreach (var route in GatewayOptions.Domains.Of(spec))
         {
             // Find the existing route (host and path) that receives these requests now, and the service that owns it.
-            var (name, owner) = RouteTakeovers.MatchingNames(route)
-                .Select(key => (key, Owner: index.OwnerOf(RouteTakeovers.HostOf(key), RouteTakeovers.PathOf(key))))
+            var (name, owner) = RouteCutovers.MatchingNames(route)
+                .Select(key => (key, Owner: index.OwnerOf(RouteCutovers.HostOf(key), RouteCutovers.PathOf(key))))
                 .FirstOrDefault(pair => pair.Owner is not null);
             if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))
                 continue;
-            var host = RouteTakeovers.HostOf(name);
+            var host = RouteCutovers.HostOf(name);
             if (owner.Spec.Name == spec.Name && host == route.Host)
                 continue; // the service's own options still apply; a separate warning covers their removal
             // The owner may protect the route's path itself, or only a path below it.
-            var paths = RouteOptions.Scoped.Of(owner.Spec).Select(item => item.Path)
-                .Where(path => ScopedOptions.IsUnder(path, route.Path)).Prepend(route.Path).ToList();
+            var paths = RouteOptions.Overrides.Of(owner.Spec).Select(item => item.Path)
+                .Where(path => RouteOverrides.IsUnder(path, route.Path)).Prepend(route.Path).ToList();
             foreach (var (rule, options) in Rules)
                 if (paths.Find(path => Protects(owner.Spec, host, path, options)
                     && !Protects(spec, route.Host, path, options)) is { } open)
@@ -44,5 +44,5 @@ internal static class BypassedRules
         GatewayOptions.AuthAddressesOf(protectedSpec.Labels).Any(address => address.Name == spec.Name);
 
     private static bool Protects(ServiceSpec spec, string host, string path, ServiceOption[] options) =>
-        options.Any(option => ScopedOptions.LabelsAt(spec, host, path).ContainsKey(option.Label));
+        options.Any(option => RouteOverrides.LabelsAt(spec, host, path).ContainsKey(option.Label));
 }

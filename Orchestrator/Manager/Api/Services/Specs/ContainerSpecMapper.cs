@@ -8,7 +8,7 @@ internal static class ContainerSpecMapper
 {
     private const string DefaultIsolation = "default";
 
-    public static ContainerSpec Read(ContainerSpecDto dto)
+    public static ContainerSpec FromDto(ContainerSpecDto dto)
     {
         if (dto.Isolation is not (null or "" or DefaultIsolation))
             throw ApiException.Bad($"ContainerSpec.Isolation: only '{DefaultIsolation}' exists on Linux");
@@ -29,7 +29,7 @@ internal static class ContainerSpecMapper
             Tty = dto.Tty,
             OpenStdin = dto.OpenStdin,
             ReadOnly = dto.ReadOnly,
-            Mounts = Wire.List(dto.Mounts, MountMapper.Read),
+            Mounts = Wire.List(dto.Mounts, MountMapper.FromDto),
             Health = dto.Healthcheck is { } health ? Health(health) : null,
             Hosts = Wire.Strings(dto.Hosts),
             Dns = dto.DnsConfig is { } dns ? Dns(dns) : null,
@@ -40,13 +40,13 @@ internal static class ContainerSpecMapper
                 new Ulimit { Name = ulimit.Name ?? "", Soft = ulimit.Soft, Hard = ulimit.Hard }),
             OomScoreAdj = dto.OomScoreAdj,
             NoNewPrivileges = dto.Privileges?.NoNewPrivileges ?? false,
-            Profiles = PrivilegesMapper.Read(dto.Privileges),
-            Secrets = Wire.List(dto.Secrets, TaskFileMapper.Read),
-            Configs = Wire.List(dto.Configs, TaskFileMapper.Read),
+            Profiles = PrivilegesMapper.FromDto(dto.Privileges),
+            Secrets = Wire.List(dto.Secrets, SecretOrConfigMapper.FromDto),
+            Configs = Wire.List(dto.Configs, SecretOrConfigMapper.FromDto),
         };
     }
 
-    public static ContainerSpecDto Write(ContainerSpec spec) => new()
+    public static ContainerSpecDto ToDto(ContainerSpec spec) => new()
     {
         Image = Wire.OrNull(spec.Image),
         Labels = Wire.OrNull(spec.Labels),
@@ -63,7 +63,7 @@ internal static class ContainerSpecMapper
         Tty = spec.Tty,
         OpenStdin = spec.OpenStdin,
         ReadOnly = spec.ReadOnly,
-        Mounts = Wire.ListOrNull(spec.Mounts, MountMapper.Write),
+        Mounts = Wire.ListOrNull(spec.Mounts, MountMapper.ToDto),
         Healthcheck = spec.Health is { } health ? Health(health) : null,
         Hosts = Wire.OrNull(spec.Hosts),
         DnsConfig = spec.Dns is { } dns ? Dns(dns) : null,
@@ -74,9 +74,9 @@ internal static class ContainerSpecMapper
         Ulimits = Wire.ListOrNull(spec.Ulimits, ulimit =>
             new UlimitDto { Name = ulimit.Name, Soft = ulimit.Soft, Hard = ulimit.Hard }),
         OomScoreAdj = spec.OomScoreAdj,
-        Privileges = PrivilegesMapper.Write(spec),
-        Secrets = Wire.ListOrNull(spec.Secrets, TaskFileMapper.Reference<SecretReferenceDto>),
-        Configs = Wire.ListOrNull(spec.Configs, TaskFileMapper.Reference<ConfigReferenceDto>),
+        Privileges = PrivilegesMapper.ToDto(spec),
+        Secrets = Wire.ListOrNull(spec.Secrets, SecretOrConfigMapper.Reference<SecretReferenceDto>),
+        Configs = Wire.ListOrNull(spec.Configs, SecretOrConfigMapper.Reference<ConfigReferenceDto>),
     };
 
     private static HealthCheck Health(HealthcheckDto dto) => new()

@@ -44,7 +44,7 @@ internal static class DependencyValidator
     {
         foreach (var name in SpecReferences.Of(spec, ReferenceKind.SharedService))
             yield return (name, "share resources with");
-        foreach (var name in SpecReferences.Of(spec, ReferenceKind.AwaitedService))
+        foreach (var name in SpecReferences.Of(spec, ReferenceKind.Dependency))
             yield return (name, "wait for");
     }
 

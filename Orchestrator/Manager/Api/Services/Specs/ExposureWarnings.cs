@@ -30,14 +30,14 @@ internal static class ExposureWarnings
     private static string? LossWarning(
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
-        var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
+        var scopes = RouteOverrides.ScopesOf(stored).Union(RouteOverrides.ScopesOf(spec)).ToArray();
         var lostScopes = scopes.Where(at => LosesOption(at) && ServedPaths(spec, at).Any(LosesOption));
         if (lostScopes.Take(1).ToArray() is not [var scope])
             return null;
         // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
         var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
         var stillProtected = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
-                && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
+                && RouteOverrides.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
             .Select(inner => inner.Host + inner.Path).ToArray();
         var exception = stillProtected.Length == 0 ? "" : $", except under {string.Join(", ", stillProtected)}";
         return $"{spec.Name} no longer has {option.Flag}: {area} {effect}{exception}";
@@ -49,13 +49,13 @@ internal static class ExposureWarnings
     }
 
     private static bool HasOptionAt(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
-        ScopedOptions.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
+        RouteOverrides.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
 
     /// <summary>For each of the service's routes that overlaps the scope, the shortest path that both cover.</summary>
     private static IEnumerable<(string Host, string Path)> ServedPaths(
         ServiceSpec spec, (string Host, string Path) scope) =>
         from route in GatewayOptions.Domains.Of(spec)
         where scope.Host.Length == 0 || scope.Host == route.Host
-        where ScopedOptions.IsUnder(route.Path, scope.Path) || ScopedOptions.IsUnder(scope.Path, route.Path)
+        where RouteOverrides.IsUnder(route.Path, scope.Path) || RouteOverrides.IsUnder(scope.Path, route.Path)
         select (route.Host, route.Path.Length > scope.Path.Length ? route.Path : scope.Path);
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 
 internal static class MountMapper
 {
-    public static Mount Read(MountDto dto)
+    public static Mount FromDto(MountDto dto)
     {
         if (dto.ImageOptions is not null || dto.ClusterOptions is not null
             || dto.TmpfsOptions?.Options is { Count: > 0 })
@@ -25,7 +25,7 @@ internal static class MountMapper
         };
     }
 
-    public static MountDto Write(Mount mount) => new()
+    public static MountDto ToDto(Mount mount) => new()
     {
         Type = ApiEnums.Of(mount.Type),
         Source = Wire.OrNull(mount.Source),

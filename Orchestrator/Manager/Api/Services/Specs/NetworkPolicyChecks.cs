@@ -34,7 +34,7 @@ internal static class NetworkPolicyChecks
     public static void Admit(StateSnapshot state, ImmutableArray<Change> changes)
     {
         foreach (var change in changes)
-            if (change is { BasedOn: 0, Value: ServiceRevision revision }) // 0: the object is being created
+            if (change is { BaseVersion: 0, Value: ServiceRevision revision }) // 0: the object is being created
                 RequireNetwork(state, revision.Spec);
     }
 
@@ -65,7 +65,7 @@ internal static class NetworkPolicyChecks
             || (spec.Endpoint?.Ports ?? []).All(port => port.Mode == PublishMode.Host))
             return null;
         var older = state.Nodes.Values.FirstOrDefault(node =>
-            node.Description.Networking is not null && !node.Description.Abilities.HasFlag(AgentAbilities.DataSafety));
+            node.Description.Networking is not null && !node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety));
         return older is null
             ? null
             : $"node {older.Description.Hostname} runs an older version, where --bandwidth-out cuts the tasks of "

@@ -30,7 +30,7 @@ internal static class OmittedFields
                 RestoreVersionPins(container.ContainerSpec?.Configs, existing.Configs);
             }
 
-        sent.Pod ??= PodMapper.Write(stored.Pod);
+        sent.Pod ??= PodMapper.ToDto(stored.Pod);
     }
 
     /// <summary>Clients before API 1.44 omit the newer privileges. They are recognized by an explicit null
@@ -38,7 +38,7 @@ internal static class OmittedFields
     private static void RestorePrivileges(PrivilegesDto? sent, ContainerSpec stored)
     {
         if (sent is not { CredentialSpec.ValueKind: JsonValueKind.Null, NoNewPrivileges: null }
-            || PrivilegesMapper.Write(stored) is not { } existing)
+            || PrivilegesMapper.ToDto(stored) is not { } existing)
             return;
         sent.NoNewPrivileges = existing.NoNewPrivileges;
         sent.Seccomp ??= existing.Seccomp;

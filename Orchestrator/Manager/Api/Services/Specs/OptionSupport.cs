@@ -29,8 +29,8 @@ internal static class OptionSupport
     private static void RequireOption(
         ManagerContext manager, StateSnapshot state, ServiceOption option, ServiceSpec spec, ServiceSpec? stored)
     {
-        var ability = option.RequiredNetworkAbility;
-        var (needsAgents, isHttp) = (ability != AgentAbilities.None, GatewayRules.IsProxyOption(option.Label));
+        var capability = option.RequiredNetworkCapability;
+        var (needsAgents, isHttp) = (capability != AgentCapabilities.None, GatewayRules.IsProxyOption(option.Label));
         var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
         // Version 0.4 and earlier stored unknown labels. Such a label, if unchanged, must not block other changes.
         if ((needsAgents || isHttp) && wasActive && option.TextIn(stored!) == option.TextIn(spec))
@@ -41,11 +41,11 @@ internal static class OptionSupport
             ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
             : state.Nodes.Values;
         // Only a new option is checked, so that an older node that joined later blocks no update.
-        if (needsAgents && !wasActive && nodes.FirstOrDefault(node => Lacks(node, ability)) is { } older)
+        if (needsAgents && !wasActive && nodes.FirstOrDefault(node => Lacks(node, capability)) is { } older)
             throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "
                 + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
     }
 
-    private static bool Lacks(Node node, AgentAbilities ability) =>
-        node is { IsDown: false, Description.Networking: not null } && !node.Description.Abilities.HasFlag(ability);
+    private static bool Lacks(Node node, AgentCapabilities capability) =>
+        node is { IsDown: false, Description.Networking: not null } && !node.Description.Capabilities.HasFlag(capability);
 }

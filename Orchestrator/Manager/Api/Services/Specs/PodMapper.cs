@@ -5,11 +5,11 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 
 internal static class PodMapper
 {
-    public static PodSpec? Read(PodDto? dto) =>
-        dto?.Containers is { Count: > 0 } ? new PodSpec { Containers = Wire.List(dto.Containers, Read) } : null;
+    public static PodSpec? FromDto(PodDto? dto) =>
+        dto?.Containers is { Count: > 0 } ? new PodSpec { Containers = Wire.List(dto.Containers, FromDto) } : null;
 
-    public static PodDto? Write(PodSpec? pod) =>
-        pod is null ? null : new PodDto { Containers = Wire.ListOrNull(pod.Containers, Write) };
+    public static PodDto? ToDto(PodSpec? pod) =>
+        pod is null ? null : new PodDto { Containers = Wire.ListOrNull(pod.Containers, ToDto) };
 
     /// <summary>One entry for each container of the pod; a container without a report is waiting.</summary>
     public static IReadOnlyList<PodContainerStatusDto>? Statuses(
@@ -20,7 +20,7 @@ internal static class PodMapper
     public static ApiException ForContainer(string container, ApiException error) =>
         new(error.Status, $"container {container}: {error.Message}", error.Code);
 
-    private static PodContainer Read(PodContainerDto dto)
+    private static PodContainer FromDto(PodContainerDto dto)
     {
         if (string.IsNullOrEmpty(dto.Name))
             throw ApiException.Bad("TaskTemplate.Pod.Containers: a container has no Name");
@@ -35,9 +35,9 @@ internal static class PodMapper
                     PodContainerDto.Sidecar => PodContainerKind.Sidecar,
                     _ => throw ApiException.Bad($"Kind: unknown value '{dto.Kind}', expected one of init, sidecar"),
                 },
-                Container = ContainerSpecMapper.Read(
+                Container = ContainerSpecMapper.FromDto(
                     dto.ContainerSpec ?? throw ApiException.Bad("ContainerSpec is required")),
-                Resources = dto.Resources is { } resources ? ResourceMapper.Read(resources) : null,
+                Resources = dto.Resources is { } resources ? ResourceMapper.FromDto(resources) : null,
                 Options = Wire.Strings(dto.Options),
             };
         }
@@ -47,12 +47,12 @@ internal static class PodMapper
         }
     }
 
-    private static PodContainerDto Write(PodContainer container) => new()
+    private static PodContainerDto ToDto(PodContainer container) => new()
     {
         Name = container.Name,
         Kind = KindName(container.Kind),
-        ContainerSpec = ContainerSpecMapper.Write(container.Container),
-        Resources = container.Resources is { } resources ? ResourceMapper.Write(resources) : null,
+        ContainerSpec = ContainerSpecMapper.ToDto(container.Container),
+        Resources = container.Resources is { } resources ? ResourceMapper.ToDto(resources) : null,
         Options = Wire.OrNull(container.Options),
     };
 

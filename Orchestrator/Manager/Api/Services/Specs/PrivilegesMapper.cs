@@ -10,7 +10,7 @@ internal static class PrivilegesMapper
     private const int MaxLabelLength = 256;
 
     /// <returns>null if nothing is set, so that empty objects replace no task</returns>
-    public static SecurityProfiles? Read(PrivilegesDto? dto)
+    public static SecurityProfiles? FromDto(PrivilegesDto? dto)
     {
         if (dto is null)
             return null;
@@ -42,12 +42,12 @@ internal static class PrivilegesMapper
         return profiles == new SecurityProfiles() ? null : profiles;
     }
 
-    public static PrivilegesDto? Write(ContainerSpec spec) => spec is { NoNewPrivileges: false, Profiles: null }
+    public static PrivilegesDto? ToDto(ContainerSpec spec) => spec is { NoNewPrivileges: false, Profiles: null }
         ? null
         : new PrivilegesDto
         {
             NoNewPrivileges = spec.NoNewPrivileges,
-            Seccomp = spec.Profiles?.Seccomp is { } seccomp ? Write(seccomp, spec.Profiles.SeccompProfile) : null,
+            Seccomp = spec.Profiles?.Seccomp is { } seccomp ? ToDto(seccomp, spec.Profiles.SeccompProfile) : null,
             AppArmor = spec.Profiles?.AppArmor is { } mode
                 ? new() { Mode = mode == AppArmorMode.Disabled ? AppArmorDto.Disabled : AppArmorDto.Default }
                 : null,
@@ -60,7 +60,7 @@ internal static class PrivilegesMapper
                 : null,
         };
 
-    private static SeccompDto Write(SeccompMode mode, string profile) => mode switch
+    private static SeccompDto ToDto(SeccompMode mode, string profile) => mode switch
     {
         SeccompMode.Default => new() { Mode = SeccompDto.Default },
         SeccompMode.Unconfined => new() { Mode = SeccompDto.Unconfined },

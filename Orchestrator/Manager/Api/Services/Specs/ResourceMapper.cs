@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 
 internal static class ResourceMapper
 {
-    public static ResourceRequirements Read(ResourcesDto dto) => new()
+    public static ResourceRequirements FromDto(ResourcesDto dto) => new()
     {
         Limits = dto.Limits is { } limits
             ? new ResourceLimits { NanoCpus = limits.NanoCpus, MemoryBytes = limits.MemoryBytes, Pids = limits.Pids }
@@ -20,15 +20,15 @@ internal static class ResourceMapper
             : null,
     };
 
-    public static ResourcesDto Write(ResourceRequirements resources) => new()
+    public static ResourcesDto ToDto(ResourceRequirements resources) => new()
     {
         Limits = resources.Limits is { } limits
             ? new() { NanoCpus = limits.NanoCpus, MemoryBytes = limits.MemoryBytes, Pids = limits.Pids }
             : null,
-        Reservations = resources.Reservations is { } reservations ? Write(reservations) : null,
+        Reservations = resources.Reservations is { } reservations ? ToDto(reservations) : null,
     };
 
-    public static NodeResourcesDto Write(NodeResources resources) => new()
+    public static NodeResourcesDto ToDto(NodeResources resources) => new()
     {
         NanoCpus = resources.NanoCpus,
         MemoryBytes = resources.MemoryBytes,

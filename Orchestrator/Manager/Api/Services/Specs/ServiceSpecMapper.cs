@@ -8,9 +8,9 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 internal static class ServiceSpecMapper
 {
     /// <exception cref="ApiException">a value is invalid or requests an unsupported feature</exception>
-    public static ServiceSpec Read(ServiceSpecDto dto)
+    public static ServiceSpec FromDto(ServiceSpecDto dto)
     {
-        var template = TaskTemplateMapper.Read(dto.TaskTemplate ?? new TaskSpecDto());
+        var template = TaskTemplateMapper.FromDto(dto.TaskTemplate ?? new TaskSpecDto());
         return new ServiceSpec
         {
             Name = dto.Name ?? "",
@@ -25,11 +25,11 @@ internal static class ServiceSpecMapper
         };
     }
 
-    public static ServiceSpecDto Write(ServiceSpec spec) => new()
+    public static ServiceSpecDto ToDto(ServiceSpec spec) => new()
     {
         Name = Wire.OrNull(spec.Name),
         Labels = spec.Labels,
-        TaskTemplate = TaskTemplateMapper.Write(spec.Template),
+        TaskTemplate = TaskTemplateMapper.ToDto(spec.Template),
         Mode = Mode(spec.Mode),
         UpdateConfig = spec.Update is { } update ? Policy(update) : null,
         RollbackConfig = spec.Rollback is { } rollback ? Policy(rollback) : null,

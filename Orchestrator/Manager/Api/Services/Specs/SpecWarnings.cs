@@ -27,7 +27,7 @@ internal static class SpecWarnings
         warnings.AddRange(VolumeWarnings.Of(spec, state));
         warnings.AddRange(ExposureWarnings.Of(spec, state));
         warnings.AddRange(OfHostAccess(spec, state));
-        if (GatewayOptions.AllowedClients.IsSet(spec) || RouteOptions.Scoped.IsSet(spec))
+        if (GatewayOptions.AllowedClients.IsSet(spec) || RouteOptions.Overrides.IsSet(spec))
             warnings.AddRange(OfAllowedClients(spec));
         return warnings.Count == 0 ? null : warnings;
     }
@@ -89,19 +89,19 @@ internal static class SpecWarnings
 
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
-        var abilities = SecurityFilters.RequiredAbilities(spec, HostRestrictions.None);
-        var names = abilities == AgentAbilities.None ? "" : HostAccessSetting.Format(abilities);
+        var capabilities = SecurityFilters.RequiredCapabilities(spec, HostRestrictions.None);
+        var names = capabilities == AgentCapabilities.None ? "" : HostAccessSetting.Format(capabilities);
         if (names.Length == 0)
             yield break;
         var required = HostAccessSetting.Parse(names);
-        var allowing = state.Nodes.Values.Where(node => node.Description.Abilities.HasFlag(required)).ToList();
-        if (!allowing.Exists(node => PlacementFit.Allows(node, spec)))
+        var allowing = state.Nodes.Values.Where(node => node.Description.Capabilities.HasFlag(required)).ToList();
+        if (!allowing.Exists(node => NodeEligibility.Allows(node, spec)))
             yield return $"the tasks of {spec.Name} will wait, because no {(allowing.Count > 0 ? "eligible " : "")}"
                 + $"node allows {names}: start a node's daemon with {HostAccessSetting.Flag} {names}";
     }
 
     private static IEnumerable<string> OfAllowedClients(ServiceSpec spec) =>
-        ScopedOptions.ValuesOf(spec.Labels, GatewayOptions.AllowedClients)
+        RouteOverrides.ValuesOf(spec.Labels, GatewayOptions.AllowedClients)
             .SelectMany(ranges => ranges).Distinct().Where(CoversBridge)
             .Select(range => $"{GatewayOptions.AllowedClients.Flag} {range} also admits the containers on Docker's "
                 + $"default bridge ({DefaultBridge}), such as tasks without networks: list narrower ranges");

@@ -8,7 +8,7 @@ internal static class TaskTemplateMapper
 {
     private const string ContainerRuntime = "container";
 
-    public static TaskTemplate Read(TaskSpecDto dto)
+    public static TaskTemplate FromDto(TaskSpecDto dto)
     {
         if (dto.PluginSpec is not null || dto.Runtime is not (null or "" or ContainerRuntime))
             throw ApiException.NotImplemented(
@@ -17,21 +17,21 @@ internal static class TaskTemplateMapper
             throw ApiException.Bad("mismatched Runtime and *Spec fields: TaskTemplate.ContainerSpec is needed");
         return new TaskTemplate
         {
-            Container = ContainerSpecMapper.Read(dto.ContainerSpec),
-            Resources = dto.Resources is { } resources ? ResourceMapper.Read(resources) : null,
+            Container = ContainerSpecMapper.FromDto(dto.ContainerSpec),
+            Resources = dto.Resources is { } resources ? ResourceMapper.FromDto(resources) : null,
             Restart = dto.RestartPolicy is { } restart ? Restart(restart) : null,
             Placement = dto.Placement is { } placement ? Placement(placement) : null,
             LogDriver = dto.LogDriver is { } driver ? Driver(driver) : null,
             ForceUpdate = dto.ForceUpdate,
             Networks = Networks(dto.Networks),
-            Pod = PodMapper.Read(dto.Pod),
+            Pod = PodMapper.FromDto(dto.Pod),
         };
     }
 
-    public static TaskSpecDto Write(TaskTemplate template) => new()
+    public static TaskSpecDto ToDto(TaskTemplate template) => new()
     {
-        ContainerSpec = ContainerSpecMapper.Write(template.Container),
-        Resources = template.Resources is { } resources ? ResourceMapper.Write(resources) : null,
+        ContainerSpec = ContainerSpecMapper.ToDto(template.Container),
+        Resources = template.Resources is { } resources ? ResourceMapper.ToDto(resources) : null,
         RestartPolicy = template.Restart is { } restart ? Restart(restart) : null,
         Placement = template.Placement is { } placement ? Placement(placement) : null,
         LogDriver = template.LogDriver is { } driver ? Driver(driver) : null,
@@ -43,7 +43,7 @@ internal static class TaskTemplateMapper
             DriverOpts = Wire.OrNull(network.DriverOptions),
         }),
         Runtime = ContainerRuntime,
-        Pod = PodMapper.Write(template.Pod),
+        Pod = PodMapper.ToDto(template.Pod),
     };
 
     public static DriverConfig Driver(DriverDto dto) =>

@@ -125,7 +125,7 @@ internal sealed class PathEndpoints(ApiContext context)
             // A slash would select the record of another namespace.
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
-            var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
+            var spec = ServiceSpecMapper.FromDto(dto) with { Namespace = ns };
             var paths = new ServicePaths(spec, HostPathPins.HostPathsOf(spec)
                 .Where(path => names.ContainsKey(path.Source)).Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;

@@ -60,7 +60,7 @@ internal static class UnpinnedPaths
         if (mounts.Paths.IsEmpty || mounts.AllowsFailover || mounts.NeedsSeveralNodes
             || (!mounts.LocalVolumeNames.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
-        var fitsSeveralNodes = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
+        var fitsSeveralNodes = state.Nodes.Values.Where(node => NodeEligibility.Allows(node, spec)).Skip(1).Any();
         return fitsSeveralNodes ? mounts.Paths[0].Source : null;
     }
 

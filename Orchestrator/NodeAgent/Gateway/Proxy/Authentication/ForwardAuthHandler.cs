@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
 /// <summary>The headers that an authentication service has added to a request that it approved.</summary>
 /// <param name="Cookies">cookies for the response, such as a renewed session</param>
-internal sealed record Approval(ImmutableArray<GatewayHeader> Headers, StringValues Cookies);
+internal sealed record AuthResult(ImmutableArray<GatewayHeader> Headers, StringValues Cookies);
 
 /// <summary>Forward authentication: a request passes only if a task of another service responds with 2xx.</summary>
 internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId, Upstream> upstreams)
@@ -40,7 +40,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
                 while (reply == LocalReply.NoTask)
                 {
                     if (await hold.WaitAsync(now => ChooseBackend([], now), wasRefused: true) is null)
-                        return hold.Refusal;
+                        return hold.Rejection;
                     reply = await SendAsync(exchange);
                 }
             }
@@ -149,7 +149,7 @@ internal sealed class ForwardAuthHandler(ForwardAuth auth, Dictionary<ServiceId,
         {
             var identity = auth.Headers.Select(
                 name => new GatewayHeader { Name = name, Value = ValuesOf(response, name).ToString() });
-            exchange.Approval = new Approval([.. identity], cookies);
+            exchange.Approval = new AuthResult([.. identity], cookies);
             return null;
         }
         if (response.StatusCode == HttpStatusCode.Unauthorized && auth.SignIn.Length > 0)

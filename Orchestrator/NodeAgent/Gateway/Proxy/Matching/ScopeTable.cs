@@ -29,7 +29,7 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
         // Collect the scopes that the path could be in. The normalized path's is preferred, as it selected the route.
         List<RouteRules> possible = [LongestMatch(RequestPath.Normalize(target)), LongestMatch(path)];
         foreach (var scope in _longestFirst)
-            if (!ScopedOptions.IsUnder(path, scope.Path) && variants.MayStartWith(scope.Segments))
+            if (!RouteOverrides.IsUnder(path, scope.Path) && variants.MayStartWith(scope.Segments))
                 possible.Add(scope.Rules);
         return possible.Find(rules => possible.TrueForAll(rules.Includes));
     }
@@ -37,7 +37,7 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
     private RouteRules LongestMatch(ReadOnlySpan<char> path)
     {
         var index = 0;
-        while (!ScopedOptions.IsUnder(path, _longestFirst[index].Path))
+        while (!RouteOverrides.IsUnder(path, _longestFirst[index].Path))
             index++;
         return _longestFirst[index].Rules;
     }

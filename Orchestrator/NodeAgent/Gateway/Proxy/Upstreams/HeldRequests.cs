@@ -59,7 +59,7 @@ internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
 
     /// <summary>Completes after <see cref="Announce"/>, and periodically while requests wait. One consumer.</summary>
     /// <returns>the services that were announced since the last call or have queued requests; never empty</returns>
-    public async Task<ImmutableArray<ServiceId>> NextDemandAsync(CancellationToken ct)
+    public async Task<ImmutableArray<ServiceId>> NextActivationsAsync(CancellationToken ct)
     {
         while (true)
         {

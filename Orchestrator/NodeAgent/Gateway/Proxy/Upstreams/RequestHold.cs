@@ -21,7 +21,7 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
     private bool _isReleased;
 
     /// <summary>Why <see cref="WaitAsync"/> returned no task.</summary>
-    public LocalReply Refusal => exchange.Http.RequestAborted.IsCancellationRequested ? LocalReply.ClientClosed
+    public LocalReply Rejection => exchange.Http.RequestAborted.IsCancellationRequested ? LocalReply.ClientClosed
         : upstream.IsClosed ? LocalReply.NoTask
         : LocalReply.HoldTimeout;
 

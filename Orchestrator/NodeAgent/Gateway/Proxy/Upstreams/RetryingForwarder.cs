@@ -45,7 +45,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             {
                 backend ??= await WaitForBackendAsync(exchange, queuePolicy!, reply == LocalReply.ConnectFailed);
                 if (backend is null)
-                    return exchange.Hold?.Refusal ?? LocalReply.TooManyHeld;
+                    return exchange.Hold?.Rejection ?? LocalReply.TooManyHeld;
                 attempt.StartAttempt(backend);
                 ForwarderError? error = null; // stays null if the task was removed meanwhile
                 try

@@ -1,0 +1,223 @@
+using Orchestrator.Client.Commands.Stacks;
+using Orchestrator.Client.Kubernetes;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Client.Commands.Kubernetes;
+
+/// <summary>Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored
+/// Kubernetes objects into a stack twice: as they are before the command, and as they are after it. Pure.</summary>
+/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full. Any other object is
+/// updated only by the difference between the two translations. An origin is the <c>Kind/name</c> of the Kubernetes
+/// object from which a service, secret or config was translated. Secrets and configs are both called files.</remarks>
+internal sealed class ApplyPlanner
+{
+    private readonly StackState _state;
+    private readonly AppliedPlan _before;
+    private readonly AppliedPlan _after;
+    private readonly HashSet<string> _targets;
+    private readonly IReadOnlyCollection<string> _deletedOrigins;
+    private readonly Func<Manifest?, AppliedPlan> _translateWithout;
+
+    /// <exception cref="ComposeException">an object is invalid, or needs an object that is being deleted</exception>
+    public ApplyPlanner(
+        string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
+    {
+        (_state, _deletedOrigins) = (state, deletedOrigins);
+        _targets = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
+        var stored = StoredObject.In(state);
+        var existing = ExistingObjects.In(ns, state, StackNames.Applied);
+        _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
+        // A stored workload is orphaned if another command has removed its service. It must not be created again.
+        Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
+            .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
+        var kept = stored.Where(obj => !_targets.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
+        _translateWithout = omitted => AppliedPlan.Of(
+            ns, kept, [.. given.Where(obj => obj != omitted)], _before.Invalid.ContainsKey, existing,
+            state.Gateway);
+        _after = _translateWithout(null);
+        Plan = PlanToSend();
+    }
+
+    public ImmutableHashSet<string> Orphaned { get; }
+
+    public StackPlan Plan { get; }
+
+    /// <summary>The quota update, in which -1 removes a limit; null unless a ResourceQuota is a target.</summary>
+    public QuotaDto? Quota => !_targets.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
+        ? null
+        : new QuotaDto
+        {
+            NanoCpus = LimitUpdate(quota => quota.NanoCpus),
+            MemoryBytes = LimitUpdate(quota => quota.MemoryBytes),
+            Tasks = LimitUpdate(quota => quota.Tasks),
+            Ports = LimitUpdate(quota => quota.Ports),
+        };
+
+    /// <summary>The warnings that this command introduces, and one warning per invalid stored object.</summary>
+    public IEnumerable<ComposeProblem> NewWarnings(IEnumerable<ComposeFile> givenFiles)
+    {
+        var earlierCounts = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
+        var given = givenFiles.ToHashSet();
+        // Earlier warnings cancel out equal new ones. The given files sort last, so that their warnings are kept.
+        foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Location.Source)))
+            if (earlierCounts.GetValueOrDefault(warning.Text) > 0)
+                earlierCounts[warning.Text]--;
+            else
+                yield return warning;
+        foreach (var (_, error) in _after.Invalid.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            yield return new(error.Location, $"ignored until it is applied again or deleted: {error.Text}", false);
+    }
+
+    /// <summary>Workloads that are not targets, but would lose a volume or host path that they mount now.</summary>
+    public IEnumerable<ServiceSpecDto> StorageChanges => Plan.Services.Select(service => service.Spec)
+        .Where(spec => !IsTarget(spec.Labels)
+            && MountSourcesOf(LiveService(spec.Name)!.Spec).Except(MountSourcesOf(spec)).Any());
+
+    /// <summary>Invalid stored NetworkPolicies, without which a workload would accept every caller.</summary>
+    public IEnumerable<string> MissingPolicies => _after.Invalid
+        .Where(pair => !Plan.Services.IsEmpty && KubeName.OfOrigin(pair.Key)?.Kind.Name == "NetworkPolicy")
+        .Select(pair => $"{pair.Key}: {pair.Value.Text}").Order(StringComparer.Ordinal);
+
+    /// <summary>Whether a PersistentVolumeClaim of this namespace depends on the PersistentVolume.</summary>
+    public bool Uses(Manifest volume)
+    {
+        try
+        {
+            return !Sources(_translateWithout(volume)).SequenceEqual(Sources(_after));
+        }
+        catch (ComposeException)
+        {
+            return true;
+        }
+
+        static IEnumerable<string?> Sources(AppliedPlan plan) =>
+            plan.Stack.Services.SelectMany(service => MountSourcesOf(service.Spec));
+    }
+
+    /// <param name="state">the result of <see cref="StackState.CompareSecretsAsync"/> for <see cref="Plan"/></param>
+    public StackChanges Diff(StackState state)
+    {
+        var changes = StackChanges.Diff(Plan, state, prunes: false).WithPruning(_after.Stack, state);
+        // Pruning removes everything that the new translation lacks. Keep only the removals that this command causes.
+        return changes with
+        {
+            Removed = changes.Removed.RemoveAll(service => !IsTarget(service.Spec.Labels)
+                && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
+            RemovedNames = changes.RemovedNames.RemoveAll(name => !IsTarget(name.Spec.Labels)
+                && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
+            RemovedBackups = changes.RemovedBackups.RemoveAll(policy =>
+                !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _targets.Contains(old.Origin))),
+            RemovedSecrets = FilesToRemove(changes.RemovedSecrets, state.Secrets),
+            RemovedConfigs = FilesToRemove(changes.RemovedConfigs, state.Configs),
+        };
+    }
+
+    /// <summary>Limits pruning to the files of targets, because the translation may omit the files of other Secrets and
+    /// ConfigMaps. All files of a deleted object are removed, even if a workload still refers to its keys.</summary>
+    private ImmutableArray<TaskFileDto> FilesToRemove(
+        ImmutableArray<TaskFileDto> pruned, IReadOnlyList<TaskFileDto> existing) =>
+        [.. pruned.Where(file => IsTarget(file.Spec.Labels)).Union(existing.Where(BelongsToDeletedObject))];
+
+    private bool BelongsToDeletedObject(TaskFileDto file) => StackNames.Of(file.Spec.Labels) == StackNames.Applied
+        && _deletedOrigins.Contains(StackNames.OriginOf(file.Spec.Labels));
+
+    private static IEnumerable<string?> MountSourcesOf(ServiceSpecDto spec) => spec.Mounts()
+        .Where(mount => mount.VolumeOptions?.DriverConfig?.Name != PodNames.ScratchDriver)
+        .Select(mount => mount.Source).Where(source => source is not null);
+
+    private StackPlan PlanToSend()
+    {
+        ImmutableArray<PlannedService> services = [.. _after.Stack.Services.Select(ToSend).OfType<PlannedService>()];
+        var names = _after.Stack.ServiceNames.RemoveAll(name => !ShouldSend(name.Spec));
+        return _after.Stack with
+        {
+            Services = services,
+            ServiceNames = names,
+            Backups = _after.Stack.Backups.RemoveAll(backup => !_targets.Contains(backup.Origin)),
+            Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
+            Secrets = FilesToSend(
+                _after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
+            Configs = FilesToSend(
+                _after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
+        };
+    }
+
+    /// <returns>null to skip the service</returns>
+    private PlannedService? ToSend(PlannedService service)
+    {
+        if (IsTarget(service.Spec.Labels))
+            return service;
+        var before = _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == service.Spec.Name);
+        // Never create a service from a stored object alone: a user with fewer permissions may have written it.
+        return before is not null && LiveService(service.Spec.Name) is { } live ? Merge(service, before, live) : null;
+    }
+
+    /// <summary>Merges the change between the translations into the live spec; null if nothing changes.</summary>
+    private PlannedService? Merge(PlannedService service, PlannedService before, ServiceDto live)
+    {
+        // A job keeps its template, because a new one would run it again.
+        var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
+        var raisesMinReplicas = after.Mode is { Replicated.Replicas: null }
+            && service.MinReplicas > (before.MinReplicas ?? 0);
+        // If the command applies the autoscaler, compare it with the live service instead of the stored autoscaler.
+        var baseline = HasTargetAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
+        if (!raisesMinReplicas && SpecMerge.AreSame(baseline, after))
+            return null;
+        var merged = SpecMerge.ApplyChanges(live.Spec, baseline, after);
+        return service with { Spec = raisesMinReplicas ? merged with { Mode = after.Mode } : merged };
+    }
+
+    private static bool IsOneTimeJob(ServiceDto service) =>
+        service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
+        && new KubeWorkload(service).Name.Kind != KubeKind.CronJob;
+
+    private bool HasTargetAutoscaler(ServiceSpecDto spec) =>
+        spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
+        && _targets.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
+
+    private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec)
+    {
+        return spec with
+        {
+            Labels = spec.Labels!.Where(label => !IsAutoscaleLabel(label.Key))
+                .Concat(source.Labels!.Where(label => IsAutoscaleLabel(label.Key))).ToDictionary(),
+        };
+
+        static bool IsAutoscaleLabel(string label) => label == ManifestLabels.Autoscaler
+            || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
+    }
+
+    /// <summary>A Kubernetes Service is sent if it is a target, is new, or has changed and still exists.</summary>
+    private bool ShouldSend(ServiceNameSpecDto name) => IsTarget(name.Labels)
+        || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
+        || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
+
+    /// <summary>Files of targets are sent in full. Other files that the services use are only referenced.</summary>
+    private ImmutableArray<PlannedFile> FilesToSend(
+        ImmutableArray<PlannedFile> planned, ImmutableArray<PlannedService> services,
+        Func<ServiceSpecDto, IEnumerable<string>> mountedFilesOf, Func<ServiceSpecDto, string, bool> usesFile)
+    {
+        // A spec that was merged with the live service may refer to files that are in neither translation.
+        var references = services.SelectMany(
+            service => mountedFilesOf(service.Spec),
+            (service, name) => new PlannedFile(name, Request: null, service.Location)).ToList();
+        var names = references.Select(file => file.Name).ToHashSet(StringComparer.Ordinal);
+        var needed = planned.Where(file => IsTarget(file.Request?.Labels) || IsInUse(file.Name))
+            .Select(file => IsTarget(file.Request?.Labels) ? file : file with { Request = null });
+        return [.. needed.UnionBy(references, file => file.Name)];
+
+        bool IsInUse(string file) => names.Contains(file) || services.Any(service => usesFile(service.Spec, file));
+    }
+
+    /// <returns>the new limit; -1 if the command removes the limit; null if neither translation has one</returns>
+    private long? LimitUpdate(Func<QuotaDto, long?> limitOf) =>
+        limitOf(_after.Quota ?? new()) ?? (limitOf(_before.Quota ?? new()) is null ? null : -1);
+
+    private bool IsTarget(IReadOnlyDictionary<string, string>? labels) =>
+        StackNames.OriginOf(labels) is { } origin && _targets.Contains(origin);
+
+    private ServiceDto? LiveService(string? name) => _state.Services
+        .FirstOrDefault(service => service.Spec.Name == name && StackNames.Of(service) == StackNames.Applied);
+}

@@ -1,0 +1,59 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The temporary service that loads a database dump into a volume that no service mounts. Pure.</summary>
+/// <remarks>The service is a clone of the backed-up service, but has no network and cannot write to the original's
+/// data. Its ID is that of the restore's <see cref="BackupRun"/>.</remarks>
+internal static class TemporaryServices
+{
+    /// <returns>null if no task writes to the volume</returns>
+    public static ServiceTask? SourceTaskOf(StateSnapshot state, string ns, string volume) =>
+        BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? LoadReadiness.WriterOf(state, copy) : null;
+
+    /// <returns>no changes if there is no task to copy the spec from</returns>
+    public static ImmutableArray<Change> Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
+    {
+        if (SourceTaskOf(state, run.Namespace, run.Source) is not { } sourceTask)
+            return [];
+        var (original, source) = (state.SpecOf(sourceTask), EngineNames.Of(run.Namespace, run.Source));
+        var sourceMounts = VolumeMounts.Of(state, sourceTask).Where(item => item.Name == source)
+            .Select(item => item.Mount.Source).ToHashSet();
+        var spec = new ServiceSpec
+        {
+            Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
+            Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key))),
+            Template = original.Template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
+                with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
+        };
+        return Revisions.First(state.In(run.Namespace), new Service
+        {
+            Id = new ServiceId(run.Id), Meta = ObjectMeta.New(now), Spec = spec,
+            RegistryAuth = state.Service(sourceTask.ServiceId)!.RegistryAuth,
+        });
+
+        // The restored volume replaces the original. Other writable data is replaced by an anonymous volume.
+        Mount Isolated(Mount mount)
+        {
+            if (mount.Type == MountType.Volume && sourceMounts.Contains(mount.Source))
+                return mount with { Source = run.Volume };
+            if (mount.ReadOnly || mount.Source.Length == 0 || mount.IsScratch()) // read-only, anonymous or emptyDir
+                return mount;
+            return LooksLikeConfiguration(mount)
+                ? mount with { ReadOnly = true }
+                : new Mount { Type = MountType.Volume, Target = mount.Target };
+        }
+    }
+
+    public static IEnumerable<Change> Remove(StateSnapshot state, BackupRun run) =>
+        run.UsesTemporaryService && state.Service(new ServiceId(run.Id)) is { } service ? [Change.Delete(service)] : [];
+
+    /// <summary>Detects configuration mounts, on which Compose files often omit <c>:ro</c>. They are mounted read-only,
+    /// so a wrong guess can only make the temporary service fail to start.</summary>
+    private static bool LooksLikeConfiguration(Mount mount) => mount.Type == MountType.Bind
+        && (Path.HasExtension(mount.Target)
+            || mount.Target.Split('/') is ["", "etc" or "docker-entrypoint-initdb.d", ..]);
+}

@@ -1,0 +1,56 @@
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Options;
+
+namespace Orchestrator.Control.Gateway;
+
+/// <summary>
+/// The spec that the gateway (the ingress proxy) enforces. During a rolling update, old tasks still get requests, so
+/// the paths and access rules that they rely on stay in effect, even if the current spec has dropped them. Pure.
+/// </summary>
+public static class EffectiveSpecs
+{
+    public static Service Of(StateSnapshot state, Service service)
+    {
+        var spec = RouteCutovers.EffectiveSpec(state, service); // adjusted for routes that are moving between services
+        if (GatewayOptions.Domains.IsSet(spec) && service.Revision > 1)
+            foreach (var revision in EarlierRevisions(state, service))
+            {
+                var earlier = NewestSpecOf(state, service.Id, revision);
+                spec = AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
+                // Until a new task is ready, path prefixes are stripped as before the update.
+                if (revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service))
+                    spec = EarlierPaths.WithStripPrefixOf(spec, earlier);
+            }
+        return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
+    }
+
+    /// <summary>The newest spec that has this revision's task template. It applies to that revision's tasks, because an
+    /// update that changes only options takes effect without replacing them. Specs without domains are skipped if
+    /// possible, because the tasks may still serve the earlier routes.</summary>
+    public static ServiceSpec NewestSpecOf(StateSnapshot state, ServiceId service, ulong revision)
+    {
+        var original = state.Revision(service, revision)!.Spec;
+        var specs = state.RevisionsOf(service).Select(other => other.Spec)
+            .Where(other => TemplateIdentity.AreSameVersion(original, other)).ToList();
+        return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
+    }
+
+    private static bool HasServingCurrentTask(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
+        .Any(task => task.Revision == service.TemplateRevision && task.Status.IsServing);
+
+    /// <summary>The revisions that requests may still reach, newest first.</summary>
+    private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)
+    {
+        var tasks = state.TasksOf(service.Id).Values;
+        var revisions = tasks.Where(task => task.Status.State.HoldsResources()).Select(task => task.Revision)
+            .ToHashSet();
+        // Requests that are queued during an unfinished update may still reach the version before it.
+        if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
+            && state.Revision(service.Id, from) is not null && !HasServingCurrentTask(state, service))
+            revisions.Add(from);
+        if (service.FormerRoutes is null) // otherwise its tasks still serve routes that another service is taking over
+            revisions.Remove(service.TemplateRevision);
+        return revisions.OrderDescending();
+    }
+}

@@ -1,0 +1,127 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Scheduling;
+using Orchestrator.Control.Scheduling.Preemption;
+using Orchestrator.Control.Services;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Nodes;
+
+/// <summary>A task that its node may not run any more, and why.</summary>
+internal sealed record TaskToEvict(ServiceTask Task, StopCause Cause, string Reason);
+
+/// <summary>
+/// Finds the tasks to evict after a node change: those with an unmet constraint or a lost generic resource, such as
+/// a GPU. While the node is still over capacity, adds tasks that use the exceeded resource, lowest priority
+/// first, then youngest first. Pure.
+/// </summary>
+public static class TasksToEvict
+{
+    /// <summary>Omits running non-job tasks with unmet constraints: their services move them gradually.</summary>
+    internal static ImmutableArray<TaskToEvict> Find(StateSnapshot state, Node node)
+    {
+        if (!IsInfoReliable(node))
+            return [];
+        var remaining = new List<PlacedTask>();
+        var toEvict = ImmutableArray.CreateBuilder<TaskToEvict>();
+        foreach (var task in state.TasksOn(node.Id).Values)
+        {
+            if (!task.Status.State.HoldsResources() || PlacedTask.Of(state, task) is not { IsStopping: false } placed)
+                continue;
+            if (UnmetConstraint(state, task, node) is { } unmet)
+            {
+                if (task is not { Run: 0, Status.State: TaskState.Running }) // Run is 0 outside of jobs
+                    toEvict.Add(new TaskToEvict(task, StopCause.Constraints, unmet));
+            }
+            else if (LostResource(task, node) is { } lost)
+                toEvict.Add(new TaskToEvict(task, StopCause.Capacity, lost));
+            else
+                remaining.Add(placed);
+        }
+        remaining.Sort(PlacedTask.Compare);
+        toEvict.AddRange(OverCapacity(remaining, node, state.Cluster?.Spec.Overcommit ?? 0));
+        return toEvict.ToImmutable();
+    }
+
+    /// <returns>why the task's node no longer meets its constraints; null if it does, or if that is unknown</returns>
+    public static string? UnmetConstraint(StateSnapshot state, ServiceTask task) =>
+        task.NodeId is { } id && state.Node(id) is { } node && IsInfoReliable(node)
+            ? UnmetConstraint(state, task, node)
+            : null;
+
+    /// <summary>For a task with an unmet constraint: whether a replacement could run elsewhere.</summary>
+    public static bool HasOtherNode(StateSnapshot state, ServiceTask task)
+    {
+        var spec = state.SpecOf(task);
+        if (task.PinnedNode is not null)
+            return GlobalTasks.HasEligibleNode(state, task.ServiceId, spec);
+        return !VolumeFailover.IsPinnedByData(state, task)
+            && state.Nodes.Values.Any(node => node.IsSchedulable && NodeEligibility.RejectionOf(node, spec) is null);
+    }
+
+    /// <summary>A disruption budget blocks an eviction that would be permanent, because no other node fits.</summary>
+    public static bool IsKeptByBudget(StateSnapshot state, ServiceTask task) =>
+        DisruptionCheck.HasBudget(state, task) && !HasOtherNode(state, task);
+
+    /// <summary>If a node or its engine is unreachable, its reported labels and resources may be incomplete.</summary>
+    private static bool IsInfoReliable(Node node) => node.IsReady && node.Description
+        is { RuntimeError.Length: 0, Resources: { NanoCpus: > 0, MemoryBytes: > 0 } };
+
+    private static string? UnmetConstraint(StateSnapshot state, ServiceTask task, Node node)
+    {
+        foreach (var constraint in ParsedConstraints.Of(state.SpecOf(task)).Hard)
+            if (constraint?.Matches(node) == false && !UpToDate.MayStay(state, task, node))
+                return $"node {node.Description.Hostname} no longer satisfies {constraint.Text}";
+        return null;
+    }
+
+    private static string? LostResource(ServiceTask task, Node node)
+    {
+        var lost = task.Allocation?.Generic.FirstOrDefault(
+            unit => unit.Unit.Length > 0 && !node.Description.Resources.Generic.Contains(unit));
+        return lost is null ? null : $"node {node.Description.Hostname} no longer has {lost.Kind}={lost.Unit}";
+    }
+
+    /// <param name="remaining">the tasks that hold resources on the node, in eviction order</param>
+    private static IEnumerable<TaskToEvict> OverCapacity(List<PlacedTask> remaining, Node node, double overcommit)
+    {
+        var allocated = remaining.Aggregate(
+            NodeAllocation.None, (sum, placed) => sum.WithTask(placed.Spec, placed.Task, +1));
+        var capacity = Capacities.Of(node.Description, overcommit);
+        var victims = new List<PlacedTask>();
+        while (ExceededResource(allocated, capacity, node) is { } amountOf
+            && remaining.Find(placed => amountOf(placed.SubtractFrom(allocated)) < amountOf(allocated)) is { } victim)
+        {
+            remaining.Remove(victim);
+            victims.Add(victim);
+            allocated = victim.SubtractFrom(allocated);
+        }
+        // An earlier victim can stay if a later, larger one frees enough.
+        for (var at = victims.Count - 2; at >= 0; at--)
+        {
+            var restored = allocated.WithTask(victims[at].Spec, victims[at].Task, +1);
+            if (ExceededResource(restored, capacity, node) is not null)
+                continue;
+            allocated = restored;
+            victims.RemoveAt(at);
+        }
+        return victims.Select(placed => new TaskToEvict(
+            placed.Task, StopCause.Capacity,
+            $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
+    }
+
+    /// <summary>Returns a selector for the first resource that is over capacity; null if there is none.</summary>
+    private static Func<NodeAllocation, long>? ExceededResource(NodeAllocation allocated, NodeResources capacity, Node node)
+    {
+        if (allocated.NanoCpus > capacity.NanoCpus)
+            return use => use.NanoCpus;
+        if (allocated.MemoryBytes > capacity.MemoryBytes)
+            return use => use.MemoryBytes;
+        if (allocated.Tasks > Candidate.EvictionLimitOf(node))
+            return use => use.Tasks;
+        foreach (var (kind, used) in allocated.Generic)
+            if (used > NodeAllocator.TotalOf(kind, capacity))
+                return use => use.Generic.GetValueOrDefault(kind);
+        return null;
+    }
+}

@@ -1,0 +1,50 @@
+using Orchestrator.Control.Scheduling.Sharing;
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Scheduling.Preemption;
+
+/// <summary>A task that holds resources on a node, and so is a possible victim of preemption.</summary>
+/// <param name="PriorityLevel">the highest priority of the task and of the tasks that share its network or volumes</param>
+internal sealed record PlacedTask(ServiceTask Task, ServiceSpec Spec, int PriorityLevel)
+{
+    /// <summary>How long the scheduler waits for a stopping task beyond its grace period.</summary>
+    private static readonly TimeSpan StopMargin = TimeSpan.FromMinutes(1);
+
+    /// <summary>Keeps the arithmetic on times within range.</summary>
+    private static readonly TimeSpan MaxGrace = TimeSpan.FromDays(3650);
+
+    public static PlacedTask Of(StateSnapshot state, ServiceTask task) =>
+        Of(state, task, item => Priority.Of(state, item).Level);
+
+    public static PlacedTask Of(StateSnapshot state, ServiceTask task, Func<ServiceTask, int> levelOf)
+    {
+        var level = levelOf(task);
+        foreach (var dependent in SharedTasks.AllDependentsOf(task, state))
+            level = Math.Max(level, levelOf(dependent));
+        return new(task, state.SpecOf(task), level);
+    }
+
+    /// <summary>Already stopping: its resources are freed without preemption.</summary>
+    public bool IsStopping => ReservationTable.IsStopping(Task);
+
+    /// <summary>The task is stopping and not overdue. An overdue task may be hung.</summary>
+    public bool StopsSoon(StateSnapshot state, DateTimeOffset now) => IsStopping && Overdue(state, now) < TimeSpan.Zero;
+
+    /// <summary>How long a stopping task is overdue; negative while the scheduler still waits for it.</summary>
+    public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
+    {
+        var grace = state.StopGraceOf(Task.ServiceId) ?? Defaults.StopGracePeriod;
+        return now - Task.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
+    }
+
+    public NodeAllocation SubtractFrom(NodeAllocation allocated) => allocated.WithTask(Spec, Task, -1);
+
+    /// <summary>The eviction order: lowest priority first, then youngest.</summary>
+    public static int Compare(PlacedTask first, PlacedTask other)
+    {
+        if (first.PriorityLevel != other.PriorityLevel)
+            return first.PriorityLevel.CompareTo(other.PriorityLevel);
+        var order = other.Task.Meta.CreatedAt.CompareTo(first.Task.Meta.CreatedAt);
+        return order != 0 ? order : string.CompareOrdinal(first.Task.Key, other.Task.Key);
+    }
+}

@@ -1,0 +1,41 @@
+using Orchestrator.Control.Store;
+
+namespace Orchestrator.Control.Scheduling.Preemption;
+
+/// <summary>The candidates for preemption: the tasks that hold resources on each node, loaded on demand.</summary>
+internal sealed class PlacedTaskCache(StateSnapshot state)
+{
+    private readonly Dictionary<string, ImmutableArray<PlacedTask>> _byNode = new(StringComparer.Ordinal);
+    private readonly Dictionary<ServiceId, int> _priorities = [];
+
+    /// <summary>Lowest priority first, then youngest. Excludes tasks placed in this scheduler pass.</summary>
+    public ImmutableArray<PlacedTask> Of(Node node)
+    {
+        if (!_byNode.TryGetValue(node.Key, out var placedTasks))
+            _byNode.Add(node.Key, placedTasks = Read(node));
+        return placedTasks;
+    }
+
+    /// <summary>Marks occupants as evicted, so their resources count as free soon.</summary>
+    public void MarkStopping(Node node, ImmutableArray<PlacedTask> victims, Func<ServiceTask, ServiceTask> evict) =>
+        _byNode[node.Key] = [.. Of(node).Select(placed => victims.Contains(placed)
+            ? placed with { Task = evict(placed.Task) }
+            : placed)];
+
+    private ImmutableArray<PlacedTask> Read(Node node)
+    {
+        var placedTasks = new List<PlacedTask>();
+        foreach (var task in state.TasksOn(node.Id).Values)
+            if (task.Status.State.HoldsResources())
+                placedTasks.Add(PlacedTask.Of(state, task, PriorityOf));
+        placedTasks.Sort(PlacedTask.Compare);
+        return [.. placedTasks];
+    }
+
+    private int PriorityOf(ServiceTask task)
+    {
+        if (!_priorities.TryGetValue(task.ServiceId, out var level))
+            _priorities.Add(task.ServiceId, level = Priority.Of(state, task).Level);
+        return level;
+    }
+}

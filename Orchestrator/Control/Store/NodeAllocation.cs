@@ -1,0 +1,103 @@
+namespace Orchestrator.Control.Store;
+
+/// <summary>The total reservations on one node. The store keeps it current, so no decision scans the tasks.</summary>
+public sealed record NodeAllocation
+{
+    public static NodeAllocation None { get; } = new();
+
+    /// <summary>Tasks that hold resources (assigned to running), and active standalone containers.</summary>
+    public int Tasks { get; init; }
+
+    public long NanoCpus { get; init; }
+
+    public long MemoryBytes { get; init; }
+
+    /// <summary>The reserved amount of each kind of generic resource, such as GPUs.</summary>
+    public ImmutableSortedDictionary<string, long> Generic { get; init; } =
+        ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
+
+    /// <summary>The number of users of each named generic resource, <c>kind=unit</c>. Two tasks may overlap.</summary>
+    public ImmutableSortedDictionary<string, int> Units { get; init; } =
+        ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
+
+    /// <summary>The number of users of each host port. Two tasks may overlap while one of them stops.</summary>
+    public ImmutableSortedDictionary<HostPort, int> Ports { get; init; } =
+        ImmutableSortedDictionary<HostPort, int>.Empty;
+
+    public bool HasUnit(GenericResource unit) => Units.ContainsKey(UnitKey(unit));
+
+    public bool IsFree(HostPort port)
+    {
+        foreach (var used in Ports.Keys)
+            if (used.ClashesWith(port))
+                return false;
+        return true;
+    }
+
+    /// <param name="sign">+1 adds the task, -1 removes it</param>
+    public NodeAllocation WithTask(ServiceSpec spec, ServiceTask task, int sign)
+    {
+        var next = With(spec, task.Allocation, sign);
+        if (task.Status.Ports.IsEmpty)
+            return next;
+        foreach (var port in HostPort.DynamicOf(task, spec))
+            next = next with { Ports = Count(next.Ports, port, sign) };
+        return next;
+    }
+
+    /// <summary>Counts a task that has not started, and so has reported no dynamic ports.</summary>
+    public NodeAllocation With(ServiceSpec spec, TaskAllocation? allocation, int sign)
+    {
+        var reserved = spec.Template.TotalReservations();
+        var next = this with
+        {
+            Tasks = Tasks + sign,
+            NanoCpus = NanoCpus + (sign * (reserved?.NanoCpus ?? 0)),
+            MemoryBytes = MemoryBytes + (sign * (reserved?.MemoryBytes ?? 0)),
+        };
+        foreach (var resource in reserved?.Generic ?? [])
+            next = next with { Generic = Sum(next.Generic, resource.Kind, sign * resource.Count) };
+        if (spec.Endpoint is not null)
+            foreach (var port in HostPort.Of(spec))
+                next = next with { Ports = Count(next.Ports, port, sign) };
+        if (allocation is not null)
+            next = next.With(allocation, sign);
+        Invariant.Require(next.Tasks >= 0, "a node's task count is never negative");
+        return next;
+    }
+
+    public NodeAllocation With(StandaloneContainer container, int sign) => !container.IsActive ? this : this with
+    {
+        Tasks = Tasks + sign,
+        NanoCpus = NanoCpus + (sign * container.Reservations.NanoCpus),
+        MemoryBytes = MemoryBytes + (sign * container.Reservations.MemoryBytes),
+        Ports = container.Ports.Concat(container.BoundPorts)
+            .Aggregate(Ports, (ports, port) => Count(ports, HostPort.Of(port), sign)),
+    };
+
+    private NodeAllocation With(TaskAllocation allocation, int sign)
+    {
+        var next = this;
+        foreach (var unit in allocation.Generic.Where(resource => resource.Unit.Length > 0))
+            next = next with { Units = Count(next.Units, UnitKey(unit), sign) };
+        foreach (var port in allocation.Ports)
+            next = next with { Ports = Count(next.Ports, HostPort.Of(port), sign) };
+        return next;
+    }
+
+    private static string UnitKey(GenericResource unit) => $"{unit.Kind}={unit.Unit}";
+
+    private static ImmutableSortedDictionary<T, int> Count<T>(ImmutableSortedDictionary<T, int> counts, T key, int sign)
+        where T : notnull
+    {
+        var count = counts.GetValueOrDefault(key) + sign;
+        return count == 0 ? counts.Remove(key) : counts.SetItem(key, count);
+    }
+
+    private static ImmutableSortedDictionary<string, long> Sum(
+        ImmutableSortedDictionary<string, long> sums, string key, long amount)
+    {
+        var sum = sums.GetValueOrDefault(key) + amount;
+        return sum == 0 ? sums.Remove(key) : sums.SetItem(key, sum);
+    }
+}

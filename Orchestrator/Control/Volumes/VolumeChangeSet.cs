@@ -1,0 +1,110 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>A unit of work over the volume table: it loads records on first use, and collects uncommitted changes.
+/// Each <see cref="Volume"/> record describes one node's copy of a volume. A copy is active while tasks may mount it,
+/// and stale once it has been replaced.</summary>
+internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
+{
+    private readonly Dictionary<string, List<Volume>> _copies = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string Name, string Slot), Volume> _bySlot = [];
+    private readonly SortedDictionary<string, Change> _changes = new(StringComparer.Ordinal);
+
+    /// <summary>The store allows one bound copy per volume (<see cref="Volume.IsBound"/>). Bound copies therefore come
+    /// last, after the change that unbinds the old one.</summary>
+    public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
+
+    public static Change ChangeOf(Volume volume) =>
+        volume.Meta.Version == 0 ? Change.Create(volume) : Change.Update(volume);
+
+    /// <summary>Includes stale copies.</summary>
+    public IReadOnlyList<Volume> CopiesOf(string name) => Load(name);
+
+    public Volume? ActiveOn(string name, NodeId node) => Load(name).Find(copy => copy.NodeId == node && copy.IsActive);
+
+    /// <summary>The active copy with the data of a replica, such as <c>db.1</c>.</summary>
+    public Volume? OfSlot(string name, string slot)
+    {
+        Load(name);
+        return _bySlot.GetValueOrDefault((name, slot));
+    }
+
+    /// <summary>Creates a record without adding it to the draft.</summary>
+    /// <param name="idSeed">unique text from which the ID is derived</param>
+    public Volume New(string name, Node node, string idSeed) => new()
+    {
+        Id = $"{StableHash.Of($"{idSeed}/{name}"):x16}",
+        Meta = ObjectMeta.New(now),
+        Name = name,
+        EngineName = name,
+        NodeId = node.Id,
+        Hostname = node.Description.Hostname,
+    };
+
+    /// <summary>Adds or updates a copy. If that may change which copy is active, the copy gets a new generation (a
+    /// timestamp), so that a cluster restored from a backup can identify the newest copy.</summary>
+    public Volume Put(Volume volume)
+    {
+        var copies = Load(volume.Name);
+        var old = copies.Find(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
+        var mayChangeActiveCopy = old is null ? copies.Count > 0 : old.IsStale != volume.IsStale;
+        return PutKeepingGeneration(mayChangeActiveCopy ? WithNextGeneration(volume) : volume);
+    }
+
+    public Volume WithNextGeneration(Volume volume)
+    {
+        if (state.Format < Formats.DataSafety)
+            return volume;
+        var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
+        var highest = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
+        return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), highest + 1) };
+    }
+
+    /// <summary>Adds or updates a copy whose change happened earlier, or whose generation the caller has set.</summary>
+    public Volume PutKeepingGeneration(Volume volume)
+    {
+        volume = volume with { Meta = volume.Meta.Touched(now) };
+        RemoveFromCache(volume);
+        Load(volume.Name).Add(volume);
+        IndexSlots(volume);
+        _changes[volume.Key] = ChangeOf(volume);
+        return volume;
+    }
+
+    public void Delete(Volume volume)
+    {
+        RemoveFromCache(volume);
+        if (volume.Meta.Version == 0)
+            _changes.Remove(volume.Key);
+        else
+            _changes[volume.Key] = Change.Delete(volume);
+    }
+
+    private List<Volume> Load(string name)
+    {
+        if (_copies.TryGetValue(name, out var copies))
+            return copies;
+        copies = [.. state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value)];
+        copies.ForEach(IndexSlots);
+        return _copies[name] = copies;
+    }
+
+    private void IndexSlots(Volume volume)
+    {
+        foreach (var slot in volume.IsActive ? volume.Slots : [])
+            _bySlot[(volume.Name, slot)] = volume;
+    }
+
+    private void RemoveFromCache(Volume volume)
+    {
+        var copies = Load(volume.Name);
+        var index = copies.FindIndex(copy => copy.NodeId == volume.NodeId && copy.EngineName == volume.EngineName);
+        if (index < 0)
+            return;
+        foreach (var slot in copies[index].IsActive ? copies[index].Slots : [])
+            _bySlot.Remove((volume.Name, slot));
+        copies.RemoveAt(index);
+    }
+}

@@ -1,0 +1,73 @@
+namespace Orchestrator.Core.Options;
+
+/// <summary>A gateway option that applies to one host or path: an item of <see cref="RouteOptions.Overrides"/>.</summary>
+/// <param name="Host">empty for all hosts of the service</param>
+/// <param name="Path">a prefix; empty for all paths</param>
+/// <param name="Text">the option's label value; null removes the inherited one</param>
+public sealed record RouteOverride(string Host, string Path, ServiceOption Option, string? Text)
+{
+    private const string FlagPrefix = "--domain-";
+    private const string Negation = "no-";
+
+    public string Route => Host.Length + Path.Length == 0 ? "/" : Host + Path;
+
+    /// <summary>Identifies the item in a list: a route has one value per option, or one per header name.</summary>
+    internal string Key => Option.Type.AllowsCommas && Text is not null
+        ? $"{Route} {NameOf(Option)}={Option.Type.ItemKey!(Text)}"
+        : $"{Route} {NameOf(Option)}";
+
+    public override string ToString() =>
+        Text is null ? $"{Route} {Negation}{NameOf(Option)}" : $"{Route} {NameOf(Option)}={Text}";
+
+    internal static OptionType<ImmutableArray<RouteOverride>> ListType(int max) =>
+        new("'route option'", text => ParseList(text, max))
+        {
+            Empty = [],
+            FlagKind = FlagKind.EditableList,
+            AllowsCommas = true,
+            ItemKey = item => ParseLine(item)?.Key ?? item,
+            Normalize = text => ParseList(text, max).Expected is { } expected
+                ? throw new FormatException($"expected {expected}")
+                : text,
+        };
+
+    private static ParsedValue<ImmutableArray<RouteOverride>> ParseList(string text, int max)
+    {
+        var lines = OptionTypes.SplitItems(text, allowsCommas: true);
+        if (lines.Length > max)
+            return new([], $"at most {max} items");
+        ImmutableArray<RouteOverride> items = [.. lines.Select(ParseLine).OfType<RouteOverride>()];
+        if (items.IsEmpty || items.Length < lines.Length)
+            return new([], "'[HOST][/PATH] OPTION=VALUE' or '[HOST][/PATH] no-OPTION' on each line, with one of "
+                + $"the options {string.Join(", ", RouteOptions.PerRoute.Select(NameOf))}");
+        foreach (var item in items)
+            if (item.Option.Validate(item.Text) is { } error)
+                return new([], $"a valid value for {item.Route} ({error})");
+        var duplicate = items.CountBy(item => item.Key).FirstOrDefault(key => key.Value > 1).Key;
+        return duplicate is null ? new(items) : new([], $"only one line for '{duplicate}'");
+    }
+
+    private static string NameOf(ServiceOption option) => option.Flag[FlagPrefix.Length..];
+
+    /// <summary>Parses <c>[HOST][/PATH] OPTION=VALUE</c> or <c>[HOST][/PATH] no-OPTION</c>. The value is not validated,
+    /// because a command that removes an item may omit it.</summary>
+    private static RouteOverride? ParseLine(string line)
+    {
+        if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scope, var setting])
+            return null;
+        var hasHost = !scope.StartsWith('/');
+        var parts = setting.Split('=', 2, StringSplitOptions.TrimEntries);
+        var isNegated = parts.Length == 1 && setting.StartsWith(Negation, StringComparison.Ordinal);
+        var name = isNegated ? setting[Negation.Length..] : parts[0];
+        if (GatewayOptions.ParseDomain(hasHost ? scope : DomainName.Any + scope) is not { Port: 0 } route
+            || Array.Find(RouteOptions.PerRoute, known => NameOf(known) == name) is not { } option)
+            return null;
+        var text = option.Type.FlagKind switch
+        {
+            _ when parts.Length == 2 => parts[1],
+            FlagKind.Switch => isNegated ? "false" : "true",
+            _ => isNegated ? null : "",
+        };
+        return new RouteOverride(hasHost ? route.Host : "", route.Path, option, text);
+    }
+}

@@ -1,0 +1,67 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Manager.Api.Autoscaling;
+using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
+using Orchestrator.Manager.Api.Images;
+using Orchestrator.Manager.Api.Services.Specs;
+
+namespace Orchestrator.Manager.Api.Plugins.Reviews;
+
+/// <summary>Runs admission for a stack's service before deployment.</summary>
+/// <remarks>Unlike in other previews, the spec's networks, secrets, configs and namespace need not exist yet.</remarks>
+internal static class AdmissionEndpoint
+{
+    public static void Map(IEndpointRouteBuilder routes, ApiContext context) => routes
+        .MapPost("/swarmnet/v1/admission/review", http => ReviewAsync(http, context.RequireManager(http)))
+        .OnlyReads().Requires(Verb.Plan, "service");
+
+    /// <summary>Runs admission for other preview routes. A client that has used this route skips admission there,
+    /// because the specs that it sends to them are incomplete.</summary>
+    /// <inheritdoc cref="PluginAdmission.PreviewAsync"/>
+    public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
+        HttpContext http, ManagerContext manager, IEnumerable<Change> changes) => http.Flag("skipAdmission")
+        ? []
+        : await PluginAdmission.PreviewAsync(manager, changes, http.RequestAborted);
+
+    private static async Task ReviewAsync(HttpContext http, ManagerContext manager)
+    {
+        var body = await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto);
+        var admission = new PluginAdmission(manager, isDryRun: true);
+        var isEnabled = PluginAdmission.AreEnabled(manager.State);
+        if (isEnabled && ReviewOf(manager, body, http.Argument("newNamespace")) is { } review)
+            await admission.RunAsync([review], http.RequestAborted);
+        await Respond.JsonAsync(
+            http, new AdmissionReviewDto { Enabled = isEnabled, Warnings = admission.Warnings },
+            ExtensionJson.Wire.AdmissionReviewDto);
+    }
+
+    /// <summary>Completes the spec as a write would.</summary>
+    private static AdmissionReview? ReviewOf(ManagerContext manager, ServiceSpecDto body, string newNamespace)
+    {
+        var (state, isNew) = (manager.State, newNamespace.Length > 0);
+        if (isNew)
+        {
+            manager.Require(new Permission(Verb.Create, "namespace"), "it is needed for newNamespace");
+            if (!Namespaces.IsValid(newNamespace))
+                throw ApiException.Bad("newNamespace: not a valid namespace name");
+        }
+        var old = isNew ? null : state.ServiceNamed(body.Name ?? "");
+        if (old is not null)
+        {
+            OmittedFields.Restore(body, old.Spec);
+            AutoscaleRequests.KeepReplicaCount(body, state, old);
+        }
+        var spec = ServiceSpecMapper.FromDto(body) with
+        {
+            Namespace = isNew ? Namespaces.ToStored(newNamespace) : manager.Namespace,
+        };
+        TextChecks.NoControls("Name", spec.Name);
+        return AdmissionReview.OfService(
+            state, old?.Spec, AutoscaledReplicas.ToStore(state, old, GeneratedTags.Pin(state, spec, old?.Spec)));
+    }
+}

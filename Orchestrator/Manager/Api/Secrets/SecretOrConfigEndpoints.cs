@@ -1,0 +1,76 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Orchestrator.Contracts;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
+using Orchestrator.Manager.Api.Http;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+/// <summary>Endpoints for either secrets or configs.</summary>
+internal sealed class SecretOrConfigEndpoints(ApiContext context, FileKind kind)
+{
+    public void Map(IEndpointRouteBuilder routes)
+    {
+        var path = $"/{kind.Name}s";
+        routes.MapGet(path, ListAsync).Requires(Verb.Read, kind.Name);
+        routes.MapPost($"{path}/create", CreateAsync).Requires(Verb.Create, kind.Name);
+        routes.MapGet($"{path}/{{id}}", InspectAsync).Requires(Verb.Read, kind.Name);
+        routes.MapPost($"{path}/{{id}}/update", UpdateAsync).Requires(Verb.Update, kind.Name);
+        routes.MapDelete($"{path}/{{id}}", RemoveAsync).Requires(Verb.Delete, kind.Name);
+        if (kind == FileKind.Secret)
+            routes.MapGet("/swarmnet/v1/secret-drivers", ListDriversAsync).Requires(Verb.Read, kind.Name);
+    }
+
+    private Task ListDriversAsync(HttpContext http)
+    {
+        var plugins = context.RequireManager(http).State.PluginsFor(ExtensionPoints.Secrets);
+        return Respond.JsonAsync(
+            http, new SecretDriversDto { Drivers = [.. plugins.Select(plugin => plugin.Name)] },
+            ExtensionJson.Wire.SecretDriversDto);
+    }
+
+    private Task ListAsync(HttpContext http)
+    {
+        var state = context.RequireManager(http).State;
+        IReadOnlyList<TaskFileDto> list = [.. SecretOrConfigList.Find(kind, state, http).Select(SecretOrConfigMapper.ToDto)];
+        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskFileDto);
+    }
+
+    private Task InspectAsync(HttpContext http)
+    {
+        var file = kind.Find(context.RequireManager(http).State, http.RouteText("id"));
+        return Respond.JsonAsync(http, SecretOrConfigMapper.ToDto(file), WireJson.Default.TaskFileDto);
+    }
+
+    private async Task CreateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var file = SecretOrConfigMapper.FromDto(
+            kind, FileId.From(manager.Ids.Next()), await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto));
+        await SecretOrConfigWrites.CreateAsync(manager, kind, file, http.RequestAborted);
+        await Respond.JsonAsync(
+            http, StatusCodes.Status201Created, new TaskFileCreateResponseDto { Id = file.Id.Value },
+            WireJson.Default.TaskFileCreateResponseDto);
+    }
+
+    private async Task UpdateAsync(HttpContext http)
+    {
+        var manager = context.RequireManager(http);
+        var (name, version) = (http.RouteText("id"), http.ObjectVersion(kind.Name));
+        var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
+        var desired = SecretOrConfigMapper.FromDto(kind, FileId.From(name), sent);
+        var hasData = !desired.Data.IsEmpty || (sent.Data is not null && FileLabels.AllowsEmpty(desired.Labels));
+        await SecretOrConfigWrites.UpdateAsync(manager, kind, desired, hasData, version, http.RequestAborted)
+            .ThenEmptyAsync(http);
+    }
+
+    private async Task RemoveAsync(HttpContext http)
+    {
+        await SecretOrConfigWrites.RemoveAsync(
+            context.RequireManager(http), kind, http.RouteText("id"), http.Flag("retain"), http.RequestAborted);
+        await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
+    }
+}

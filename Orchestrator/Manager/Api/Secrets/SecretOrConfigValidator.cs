@@ -1,0 +1,34 @@
+using System.Text;
+using System.Text.Unicode;
+using Orchestrator.Core.Names;
+using Orchestrator.Core.Templating;
+using Orchestrator.Manager.Api.Common;
+
+namespace Orchestrator.Manager.Api.Secrets;
+
+/// <summary>Validates secrets and configs with Docker's rules and error messages.</summary>
+internal static class SecretOrConfigValidator
+{
+    private const int NameLength = 64;
+
+    public static void Check(FileKind kind, SecretOrConfig file)
+    {
+        if (!IsName(file.Name))
+            throw ApiException.Bad($"invalid name, only {NameLength} [a-zA-Z0-9-_.] characters allowed, and the start "
+                + "and end character must be [a-zA-Z0-9]");
+        if ((file is { Data.IsEmpty: true, Driver: null } && !FileLabels.AllowsEmpty(file.Labels))
+            || file.Data.Length >= kind.SizeLimit)
+            throw ApiException.Bad($"{kind.Name} data must be larger than 0 and less than {kind.SizeLimit} bytes");
+        TextChecks.Labels("Labels", file.Labels);
+        if (file.IsTemplate && ProblemOf(file.Data.Span) is { } problem)
+            throw ApiException.Bad($"{kind.Name} {file.Name} is not a valid template: {problem}");
+    }
+
+    private static string? ProblemOf(ReadOnlySpan<byte> template) => Utf8.IsValid(template)
+        ? TemplateExpander.Validate(Encoding.UTF8.GetString(template), isFile: true)
+        : "it is not UTF-8";
+
+    private static bool IsName(string name) => name.Length is > 0 and <= NameLength
+        && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
+        && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+}

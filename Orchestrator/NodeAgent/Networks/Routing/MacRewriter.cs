@@ -1,0 +1,57 @@
+using Orchestrator.NodeAgent.Networks.Linux;
+
+namespace Orchestrator.NodeAgent.Networks.Routing;
+
+/// <summary>Sets the MAC addresses of VXLAN frames from the packet marks of <see cref="RouterRules"/>.</summary>
+/// <remarks>
+/// The egress hook of nftables cannot do this: it needs Linux 5.16, and is skipped for packets that have passed a
+/// bandwidth limit. So tc redirects marked frames to the device's ingress hook, which rewrites and resends them.
+/// Received frames have no mark, because the kernel clears it between namespaces.
+/// </remarks>
+internal static class MacRewriter
+{
+    internal const string Table = "netdev sn_frames";
+
+    /// <summary>
+    /// For <c>nft -f</c>. Marks 0x10000 (an external client) and 0x80000 (a task that calls a published port) set bytes
+    /// 3 and 4 of the source MAC (<c>@ll,64,16</c>): see <see cref="OverlayAddresses.ClientMac"/>. Clearing the mark
+    /// lets the frame pass <see cref="Redirect"/> and the host's routing rules, such as Tailscale's, without a match.
+    /// </summary>
+    internal const string Rules = $$"""
+        add table {{Table}}
+        flush table {{Table}}
+        table {{Table}} {
+          map mac_of { type mark : ether_addr; }
+          chain rewrite { type filter hook ingress device "vx0" priority 0;
+            meta mark 0 accept
+            meta mark 0x10000 @ll,64,16 set 0x6e80
+            meta mark 0x80000 @ll,64,16 set 0x6e40
+            ether daddr {{OverlayAddresses.PlaceholderMac}} ether daddr set meta mark map @mac_of
+            meta mark set 0 fwd to "vx0"
+          }
+        }
+
+        """;
+
+    /// <summary>For <c>tc -batch</c>.</summary>
+    internal const string Redirect = "qdisc replace dev vx0 clsact\n"
+        + $"filter replace dev vx0 egress protocol all pref 1 handle 1 bpf bytecode \"{HasMark}\" "
+        + "action mirred ingress redirect dev vx0\n";
+
+    /// <summary>
+    /// Deletes the egress chain of version 0.3 and earlier. It must share a transaction with the first elements of
+    /// <c>mac_of</c>. Until then both chains run, which is harmless.
+    /// </summary>
+    internal const string RemoveEgressChain = "add table netdev sn\ndelete table netdev sn\n";
+
+    /// <summary>Classic BPF: <c>ld mark; ret a</c>. Not all kernels are built with the mark match of u32.</summary>
+    private const string HasMark = "2,32 0 0 4294963220,22 0 0 0";
+
+    /// <summary>Idempotent, and loses no frame.</summary>
+    /// <param name="router">path of the node's network namespace for overlay traffic</param>
+    internal static async Task InstallAsync(NetworkTools tools, string router, CancellationToken ct)
+    {
+        await tools.RunAsync(router, ["nft", "-f", "-"], Rules, ct);
+        await tools.RunAsync(router, ["tc", "-batch", "-"], Redirect, ct);
+    }
+}

@@ -1,0 +1,114 @@
+using System.Globalization;
+using Orchestrator.NodeAgent.Runtime;
+
+namespace Orchestrator.NodeAgent.Tasks;
+
+/// <summary>Builds the terminal status for each way in which a task can end.</summary>
+internal static class TerminalStatus
+{
+    private const string UnhealthyContainer = "unhealthy container";
+
+    /// <summary>Why a running task is to be replaced.</summary>
+    public static string UnhealthyReason(TaskRecord task) =>
+        task.LivenessError.Length > 0 ? $"liveness probe failed: {task.LivenessError}" : UnhealthyContainer;
+
+    /// <param name="container">null when there never was one</param>
+    public static TaskStatus OnShutdown(ContainerObservation? container, DateTimeOffset now) =>
+        Status(TaskState.Shutdown, "shutdown", container, now);
+
+    /// <param name="stopped">the status of a task that the node has stopped</param>
+    public static TaskStatus OnHostShutdown(TaskStatus stopped) =>
+        (stopped with { State = TaskState.Failed, Message = "failed" })
+            .WithError(TextOf(TaskErrorKind.HostEvent), TaskError.Of(TaskErrorKind.HostEvent));
+
+    /// <summary>For a task that its node had to stop. The managers replace it as if the node were lost.</summary>
+    /// <param name="container">null when there never was one</param>
+    public static TaskStatus OnFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>
+        Status(TaskState.Orphaned, "stopped", container, now) with { Error = task.Fenced };
+
+    /// <summary>The process exited on its own, or was stopped after a failed health check.</summary>
+    public static TaskStatus OnExit(TaskRecord task, ContainerObservation ended, DateTimeOffset now)
+    {
+        if (task.Unhealthy)
+            return Failed(ended, now)
+                .WithError(UnhealthyReason(task) + (task.LivenessError.Length > 0 ? "" : Suffix(ended.LastLine)));
+        if (Interrupted(ended, now) is { } interrupted)
+            return interrupted;
+        return ended.ExitCode == 0
+            ? Status(TaskState.Complete, "finished", ended, now)
+            : Failed(ended, now).WithError(Reason(ended), new() { IsOutOfMemory = ended.OutOfMemory });
+    }
+
+    /// <returns>null unless the host or the engine has ended the container</returns>
+    public static TaskStatus? Interrupted(ContainerObservation? ended, DateTimeOffset now) =>
+        ended?.Interruption is { } kind
+            ? Failed(ended, now).WithError(TextOf(kind) + Suffix(ended.Error), TaskError.Of(kind))
+            : null;
+
+    /// <summary>The error for a call that a host or engine shutdown has made impossible.</summary>
+    public static RuntimeException ErrorFor(TaskErrorKind interruption) =>
+        new(RuntimeFailure.Rejected, TextOf(interruption)) { Details = TaskError.Of(interruption) };
+
+    public static bool IsOomKill(ContainerObservation ended) =>
+        ended is { OutOfMemory: true, ExitCode: ContainerStatus.SigkillExitCode };
+
+    public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) => Interrupted(created, now)
+        ?? Failed(created, now).WithError("the runtime did not start the container" + Suffix(created.Error));
+
+    public static TaskStatus Vanished(TaskRecord task, DateTimeOffset now) => new()
+    {
+        State = TaskState.Failed,
+        Timestamp = now,
+        Message = "failed",
+        Error = "container was removed outside of swarmnet",
+        Container = new ContainerStatus { ContainerId = task.ContainerId },
+    };
+
+    /// <summary>A permanent runtime error: the task is Rejected before its start, and Failed afterwards.</summary>
+    public static TaskStatus OnError(TaskRecord task, RuntimeException error, DateTimeOffset now) => new()
+    {
+        State = task.Status.State < TaskState.Starting ? TaskState.Rejected : TaskState.Failed,
+        Timestamp = now,
+        Message = task.Status.State < TaskState.Starting ? "preparing failed" : "starting failed",
+        Error = error.Message,
+        StoredDetails = error.Details,
+        Container = task.Status.Container,
+    };
+
+    /// <summary>Describes the exit of an init container or sidecar.</summary>
+    public static string DescribeExit(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
+
+    private static TaskStatus Failed(ContainerObservation ended, DateTimeOffset now) =>
+        Status(TaskState.Failed, "failed", ended, now);
+
+    private static string TextOf(TaskErrorKind interruption) =>
+        interruption == TaskErrorKind.HostEvent ? LegacyMessages.HostShutdown : LegacyMessages.EngineShutdown;
+
+    private static string Reason(ContainerObservation ended) =>
+        $"task: non-zero exit ({CodeOf(ended)}){Details(ended)}";
+
+    private static string CodeOf(ContainerObservation ended) =>
+        ended.ExitCode?.ToString(CultureInfo.InvariantCulture) ?? "unknown";
+
+    private static string Details(ContainerObservation ended)
+    {
+        var memory = !ended.OutOfMemory ? ""
+            : IsOomKill(ended) ? ": out of memory"
+            : ": one of its processes was killed for lack of memory";
+        return memory + Suffix(ended.Error);
+    }
+
+    private static string Suffix(string error) => error.Length > 0 ? $": {error}" : "";
+
+    private static TaskStatus Status(
+        TaskState state, string message, ContainerObservation? container, DateTimeOffset now) => new()
+        {
+            State = state,
+            Timestamp = now,
+            Message = message,
+            Container = container is null
+                ? null
+                : new ContainerStatus { ContainerId = container.ContainerId, ExitCode = container.ExitCode },
+            Ports = [],
+        };
+}
