@@ -26,23 +26,23 @@ public sealed record UsageHistoryDto
 
     public IReadOnlyList<double?> Tasks { get; set; } = [];
 
-    /// <summary>The largest sample of any one task. Absent for a node, like the next two.</summary>
+    /// <summary>The largest sample of any one task. The peaks and the annotations are absent for a node.</summary>
     [JsonPropertyName("PeakTaskCPU")]
     public IReadOnlyList<double?>? PeakTaskCpu { get; set; }
 
     public IReadOnlyList<double?>? PeakTaskMemory { get; set; }
 
-    /// <summary>Oldest first, at most one for each step.</summary>
+    /// <summary>Chart annotations for deployments and scaling. Oldest first, at most one for each step.</summary>
     public IReadOnlyList<UsageMarkDto>? Marks { get; set; }
 
-    /// <summary>The present reservations of one task of the service, or of all tasks on the node.</summary>
+    /// <summary>The CPU and memory now reserved by one task of the service, or by all tasks on the node.</summary>
     public AmountsDto Reserved { get; set; } = new();
 
     /// <summary>The present limits of one task of the service, or the node's capacity.</summary>
     public AmountsDto Limit { get; set; } = new();
 }
 
-/// <summary>The deployments and the scaling of a service during one step.</summary>
+/// <summary>A chart annotation: the deployments and the scaling of a service during one step.</summary>
 public sealed record UsageMarkDto
 {
     /// <summary>The time of the last change.</summary>
@@ -91,7 +91,7 @@ public sealed record RecommendationDto
     public IReadOnlyList<string> Notes { get; set; } = [];
 }
 
-/// <summary>An amount of 0 is not set.</summary>
+/// <summary>The CPU and memory settings of one task. A value of 0 means no reservation, or no limit.</summary>
 public sealed record TaskSizingDto
 {
     public AmountsDto Reservations { get; set; } = new();

@@ -10,13 +10,13 @@ namespace Orchestrator.Control.Safety;
 /// <param name="Target">the other service, as the dependent names it</param>
 public sealed record BrokenReference(Service Dependent, ReferenceKind Kind, string Target, string Reason);
 
-/// <summary>Finds the references between services that a write would break. Pure.</summary>
+/// <summary>Finds the references between services that a write would break. A service refers to its forward auth
+/// server, to its depends_on targets, and to services whose network or volumes it shares. Pure.</summary>
 public static class BrokenReferences
 {
     private static readonly ReferenceKind[] Kinds =
         [ReferenceKind.AuthServer, ReferenceKind.Dependency, ReferenceKind.SharedService];
 
-    /// <returns>the broken references in all namespaces</returns>
     public static IReadOnlyList<BrokenReference> Of(StateSnapshot state, ImmutableArray<Change> changes)
     {
         var before = state.AllNamespaces;
@@ -31,7 +31,7 @@ public static class BrokenReferences
 
     private static IEnumerable<Service> AffectedBy(StateSnapshot state, Change change)
     {
-        if (change.Table == Table.ServiceNames)
+        if (change.Table == Table.ServiceNames) // any service with forward auth may use this Kubernetes Service's name
             return RouteIndexKeys.ServicesWithPrefix(state, RouteIndexKeys.OnForwardAuth);
         return change.Table == Table.Services && state.Service(new(change.Key)) is { } service
             ? Dependents.Of(state, service).Append(service)

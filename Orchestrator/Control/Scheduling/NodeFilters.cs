@@ -8,16 +8,16 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What a filter's result depends on. A run is one scheduler pass over the pending tasks.</summary>
+/// <summary>What a filter's result depends on. A cycle is one scheduler pass over the pending tasks.</summary>
 internal enum FilterScope
 {
-    /// <summary>Independent of the node: rejects all nodes or none, and may start rejecting during a run.</summary>
+    /// <summary>Independent of the node: rejects all nodes or none, and may start rejecting during a cycle.</summary>
     Cluster,
 
-    /// <summary>The node itself: constant during a run.</summary>
+    /// <summary>The node itself: constant during a cycle.</summary>
     Static,
 
-    /// <summary>The node's free capacity: can change from pass to fail during a run, but not back.</summary>
+    /// <summary>The node's free capacity: can change from pass to fail during a cycle, but not back.</summary>
     Capacity,
 
     /// <summary>Also depends on where the tasks of the group are placed.</summary>
@@ -54,9 +54,11 @@ internal static class NodeFilters
         ClusterFilter("addresses", HasFreeIpAddresses, RequeueEvents.TaskEnds, NetworkRejections.Addresses),
         ClusterFilter("published ports", AvoidsIngressPorts, RequeueEvents.TaskEnds, NetworkRejections.PublishedPort),
         // The scheduler only tries nodes that have the task's volumes. This filter supplies the reason for the others.
-        Filter("volumes", FilterScope.Slot, HasVolumes, "volume not on",
-            RequeueEvents.Volumes, (group, candidate) => group.Locality.MissingOn(candidate.Node.Id)!.Detail),
-        new("ready", FilterScope.Static, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")
+        Filter("volumes", FilterScope.Slot, (group, candidate) => group.Locality.MissingOn(candidate.Node.Id) is null,
+            "volume not on", RequeueEvents.Volumes,
+            (group, candidate) => group.Locality.MissingOn(candidate.Node.Id)!.Detail),
+        new("ready", FilterScope.Static, (_, candidate) => candidate.Node.IsAvailable,
+            (_, n) => $"{Nodes(n)} not available for new tasks")
         {
             RequeueOn = RequeueEvents.NodeReady,
             Detail = (_, candidate) => RejectionDetails.NotReady(candidate),
@@ -68,9 +70,10 @@ internal static class NodeFilters
             RequeueEvents.TaskEnds | RequeueEvents.Capacity, RejectionDetails.Resources),
         Filter("constraints", FilterScope.Static, MeetsConstraints, "scheduling constraints not satisfied on",
             RequeueEvents.NodeLabels, RejectionDetails.Constraints),
-        Filter("affinities", FilterScope.Group, MeetsAffinities, "affinities not satisfied on",
-            RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds | RequeueEvents.NodeLabels | RequeueEvents.NodeContent
-                | RequeueEvents.NodeReady,
+        Filter("affinities", FilterScope.Group, (group, candidate) => group.MeetsAffinities(candidate),
+            "affinities not satisfied on",
+            RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds | RequeueEvents.NodeLabels | RequeueEvents.NodeReady
+                | RequeueEvents.NodeContent, // a node's content is its images and plugins
             RejectionDetails.Affinities),
         Filter("platform", FilterScope.Static, MatchesPlatform, "unsupported platform on",
             RequeueEvents.NodeLabels, RejectionDetails.Platform),
@@ -95,9 +98,10 @@ internal static class NodeFilters
             RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, RejectionDetails.Ports),
         Filter("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
             RequeueEvents.TaskEnds, RejectionDetails.Replicas),
-        Filter("dependencies", FilterScope.Group, MeetsDependencies, "no task to share a network or volumes with on",
+        Filter("dependencies", FilterScope.Group, (group, candidate) => group.MeetsDependencies(candidate),
+            "no task to share a network or volumes with on",
             RequeueEvents.TaskPlaced | RequeueEvents.TaskEnds, RejectionDetails.Dependencies),
-        Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // like the kubelet's maxPods
+        Filter("slots", FilterScope.Capacity, IsBelowMaxTasks, "no free slot on", // the node's task limit, like maxPods
             RequeueEvents.TaskEnds | RequeueEvents.NodeLabels, (_, candidate) => RejectionDetails.Slots(candidate)),
     ];
 
@@ -125,17 +129,12 @@ internal static class NodeFilters
         string message, RequeueEvents requeueOn, Func<TaskGroupContext, Candidate, RejectionDetail> detail) =>
         new(name, scope, passes, (_, count) => $"{message} {Nodes(count)}") { RequeueOn = requeueOn, Detail = detail };
 
-    private static NodeFilter ClusterFilter(
-        string name, Func<TaskGroupContext, Candidate, bool> passes, RequeueEvents requeueOn, Func<TaskGroupContext, RejectionDetail> why) =>
+    private static NodeFilter ClusterFilter(string name, Func<TaskGroupContext, Candidate, bool> passes,
+        RequeueEvents requeueOn, Func<TaskGroupContext, RejectionDetail> why) =>
         new(name, FilterScope.Cluster, passes, (group, _) => why(group).ToString())
         {
             RequeueOn = requeueOn, Detail = (group, _) => why(group),
         };
-
-    private static bool HasVolumes(TaskGroupContext group, Candidate candidate) =>
-        group.Locality.MissingOn(candidate.Node.Id) is null;
-
-    private static bool IsReady(TaskGroupContext group, Candidate candidate) => candidate.Node.IsAvailable;
 
     private static bool RunsPushedImages(TaskGroupContext group, Candidate candidate) =>
         !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))
@@ -157,7 +156,8 @@ internal static class NodeFilters
         return true;
     }
 
-    public static bool HasRoomFor(long requested, long used, long capacity) => requested == 0 || requested <= capacity - used;
+    public static bool HasRoomFor(long requested, long used, long capacity) =>
+        requested == 0 || requested <= capacity - used;
 
     private static bool MeetsConstraints(TaskGroupContext group, Candidate candidate)
     {
@@ -167,10 +167,6 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool MeetsDependencies(TaskGroupContext group, Candidate candidate) => group.MeetsDependencies(candidate);
-
-    private static bool MeetsAffinities(TaskGroupContext group, Candidate candidate) => group.MeetsAffinities(candidate);
-
     private static bool MatchesPlatform(TaskGroupContext group, Candidate candidate) =>
         Platforms.MatchAny(group.Request.Platforms, candidate.Node.Description.Platform);
 
@@ -178,7 +174,7 @@ internal static class NodeFilters
     private static bool HasPlugins(TaskGroupContext group, Candidate candidate) =>
         group.Request.Plugins.IsEmpty
         || candidate.Node.Description.Plugins.IsEmpty
-        || group.Request.Plugins.All(requested => NeededPlugins.IsInstalled(requested, candidate.Node.Description.Plugins));
+        || group.Request.Plugins.All(plugin => NeededPlugins.IsInstalled(plugin, candidate.Node.Description.Plugins));
 
     private static bool CanBeEncrypted(TaskGroupContext group, Candidate candidate) =>
         group.Request.EncryptedNetwork is null || group.Networks.UnencryptedNodes.IsEmpty;
@@ -226,13 +222,14 @@ internal static class NodeFilters
         if (node.Runtime == NodeDescription.ProcessRuntime && !node.Capabilities.HasFlag(AgentCapabilities.Volumes)
             && request.Spec.Template.HasMounts())
             return "mounts for process tasks";
-        return request.RequiredCapabilities switch
+        var required = request.RequiredCapabilities;
+        return required switch
         {
             _ when Lacks(AgentCapabilities.ProbesAndFencing) => "probes and exclusive tasks",
             _ when Lacks(AgentCapabilities.NoNewPrivileges) => "no-new-privileges",
             _ when Lacks(AgentCapabilities.Gateway) => "domains, the mesh and network policies",
             _ when Lacks(AgentCapabilities.ServiceNames) => "service names",
-            _ when request.RequiredCapabilities.HasFlag(AgentCapabilities.ServiceNames) && Lacks(AgentCapabilities.DataSafety) =>
+            _ when required.HasFlag(AgentCapabilities.ServiceNames) && Lacks(AgentCapabilities.DataSafety) =>
                 "service names for single replicas",
             _ when Lacks(AgentCapabilities.SecretDrivers) => "secrets with a driver",
             _ when Lacks(AgentCapabilities.RoleProbes) => "role probes and primary.SERVICE",
@@ -240,7 +237,7 @@ internal static class NodeFilters
             _ when Lacks(Uploads.Capability) && request.Spec.Template.HasUploads() => Uploads.Feature,
             // Pull policies have their own filter.
             _ => OptionRules.LabelRequiring(
-                request.RequiredCapabilities & ~node.Capabilities & ~AgentCapabilities.PullPolicies, request.Spec),
+                required & ~node.Capabilities & ~AgentCapabilities.PullPolicies, request.Spec),
         };
 
         bool Lacks(AgentCapabilities capability) => !Supports(capability, group, candidate);
@@ -255,7 +252,7 @@ internal static class NodeFilters
         return ContainerUser.HasOnlyGroup(request.Spec.Template.Container.User) ? "a group without a user" : null;
     }
 
-    /// <summary>The node's agent reports this feature flag, or the tasks do not need it.</summary>
+    /// <summary>The node's agent reports this capability, or the tasks do not need it.</summary>
     private static bool Supports(AgentCapabilities capability, TaskGroupContext group, Candidate candidate) =>
         (group.Request.RequiredCapabilities & capability & ~candidate.Node.Description.Capabilities) == 0;
 

@@ -3,8 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Scheduler filters that reject nodes which cannot enforce or do not allow a security context.</summary>
-/// <remarks><see cref="AgentCapabilities.MultiTenancy"/> means that an agent supports security contexts and namespaces.</remarks>
+/// <summary>Scheduler filters that reject nodes which cannot enforce or do not allow a security context. An agent that
+/// enforces security contexts and namespaces reports the capability <c>MultiTenancy</c>.</summary>
 public static class SecurityFilters
 {
     internal static NodeFilter ProcessRuntime { get; } = new(
@@ -49,15 +49,18 @@ public static class SecurityFilters
     {
         var required = OfContainer(spec, restrictions);
         foreach (var container in spec.Template.PodContainers())
-            required |= OfContainer(spec.ViewOf(container), restrictions);
+            required |= OfContainer(spec.ViewOf(container), restrictions); // as if it were the main container
         return required;
     }
 
-    private static AgentCapabilities OfContainer(ServiceSpec spec, HostRestrictions restrictions) =>
-        SecurityFeatures.FirstOf(spec, restrictions) is null
-            ? AgentCapabilities.None
-            : AgentCapabilities.MultiTenancy | HostAccessSetting.RequiredBy(spec.Labels)
-                | (ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? AgentCapabilities.TaskFiles : 0);
+    private static AgentCapabilities OfContainer(ServiceSpec spec, HostRestrictions restrictions)
+    {
+        if (SecurityFeatures.FirstOf(spec, restrictions) is null) // the spec uses no security setting
+            return AgentCapabilities.None;
+        var mountsToken = ServiceOptions.ServiceAccount.Of(spec).Length > 0; // the token is delivered like a secret
+        return AgentCapabilities.MultiTenancy | HostAccessSetting.RequiredBy(spec.Labels)
+            | (mountsToken ? AgentCapabilities.TaskFiles : 0);
+    }
 
     private static AgentCapabilities DeniedHostAccess(TaskGroupContext group, Candidate candidate) =>
         group.Request.RequiredCapabilities & ~candidate.Node.Description.Capabilities

@@ -21,13 +21,16 @@ internal sealed class CrashLoops(
         var spec = rollout.Service.Spec;
         if (rollout.Tasks.Where(rollout.IsRecovering).MaxBy(CrashesOf) is not { } task || HasRetryLimit(spec))
             return null;
-        var crashedTask = task.Status.Restarts > 0 ? task : context.State.Task(task.Restart!.Replaces);
+        var restartsInPlace = task.Status.Restarts > 0; // otherwise, this task is the crashed task's replacement
+        var crashedTask = restartsInPlace ? task : context.State.Task(task.Restart!.Replaces);
         var error = crashedTask is { Status.Error.Length: > 0 } ? $": {crashedTask.Status.Error}" : "";
         var reason = CrashesOf(task) == 1
             ? $"a task has crashed, and has not recovered yet{error}"
             : $"its tasks have crashed {CrashesOf(task)} times in a row{error}";
-        if (WorkloadUpdates.AppliesTo(spec) || task.Status.Restarts > 0)
+        var isKubernetesWorkload = WorkloadUpdates.AppliesTo(spec);
+        if (isKubernetesWorkload || restartsInPlace)
             return StatusByDeadline(task, deploymentStart + ServiceOptions.UpdateDeadline.Of(spec), reason);
+        // The crashed run began when its restart delay ended. If that is unknown, the replacement's creation is used.
         var lastRunStart = crashedTask?.Restart?.NotBefore ?? task.Meta.CreatedAt;
         var isLoop = CrashesOf(task) >= Restarts.CrashLoop && lastRunStart >= deploymentStart
             && !services.Any(other => other != rollout && ReadyAt(other, spec) > lastRunStart);
@@ -40,6 +43,7 @@ internal sealed class CrashLoops(
             ? new(RolloutStage.Failed, reason)
             : new(RolloutStage.Pending, reason, deadline > context.Now ? deadline : null);
 
+    /// <summary>The task's in-place restarts, or the consecutive failures of the tasks that it replaces.</summary>
     private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
 
     /// <summary>A job with a retry limit fails by itself once it has used up its attempts.</summary>

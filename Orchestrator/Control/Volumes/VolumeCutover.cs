@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>The cutover at the end of a volume move or restore: tasks mount the target node's new copy of the volume
-/// from then on. The old copy becomes stale, which means that it is kept but not mounted. Pure.</summary>
+/// <summary>The cutover at the end of a volume move or restore: tasks mount the target node's new copy from then on.
+/// A stale copy is kept but not mounted. The new copy is stale until the cutover, the old one after it. Pure.</summary>
 internal static class VolumeCutover
 {
     /// <summary>Records a locked, incomplete copy under a name that is free in the node's Docker engine. The caller
@@ -11,15 +11,16 @@ internal static class VolumeCutover
     {
         var copy = changeSet.New(name, node, volumeLock.Operation) with
         {
-            IsStale = true, IsIncomplete = true, IsLabelled = true, Lock = volumeLock with { StopsTasks = false },
+            IsStale = true, IsIncomplete = true, Lock = volumeLock with { StopsTasks = false },
+            IsLabelled = true, // the Docker volume gets the copy's ID as a label
         };
         var inventory = node.Description.Volumes ?? new VolumeInventory();
-        var isNameFree = inventory.Covers(name) && inventory.Find(name) is null
+        var isNameFree = inventory.Covers(name) && inventory.Find(name) is null // a node's list may be truncated
             && !changeSet.CopiesOf(name).Any(other => other.NodeId == node.Id && other.EngineName == name);
         return changeSet.Put(isNameFree ? copy : copy with { EngineName = $"{name}-{copy.Id[..8]}" });
     }
 
-    /// <summary>Activates the target copy, which inherits the replicas and data ID of the old copies, and unlocks them
+    /// <summary>Activates the target copy, which inherits the old copies' replicas and lineage ID, and unlocks them
     /// all. Call this only after <see cref="VolumeLocks.Stop"/>, once the old copies' tasks have ended.</summary>
     /// <param name="replaced">the old copies; an active copy on the target's node is replaced too</param>
     public static Volume Complete(VolumeChangeSet changeSet, Volume target, IEnumerable<Volume> replaced)
@@ -28,14 +29,14 @@ internal static class VolumeCutover
             .DistinctBy(copy => copy.Key).ToArray();
         foreach (var copy in oldCopies)
             changeSet.Put(copy with { IsStale = true, Slots = [], Lock = null });
-        // A bound copy pins all tasks that mount the volume to its node, like a local PersistentVolume.
+        // A bound copy pins all tasks to its node, like a local PersistentVolume. Otherwise, each node has its own.
         var isBound = oldCopies.Any(copy => copy.IsBound)
             || (oldCopies.Length == 0 && !changeSet.CopiesOf(target.Name).Any(copy => copy.IsActive));
         return changeSet.Put(target with
         {
             IsStale = false, IsIncomplete = false, IsCreated = true, IsPerNode = !isBound, Lock = null,
             Slots = [.. oldCopies.SelectMany(copy => copy.Slots).Distinct()],
-            StoredDataId = oldCopies.FirstOrDefault()?.LineageId ?? "",
+            StoredDataId = oldCopies.FirstOrDefault()?.LineageId ?? "", // identifies the same data across moves
         });
     }
 }

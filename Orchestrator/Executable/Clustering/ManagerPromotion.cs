@@ -17,24 +17,23 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     /// <summary>Short, because other commands wait while the command lock is held.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly string _log = context.Paths.Log;
-
     /// <summary>Opens or creates the Raft log, and listens. The manager then requests to join the group until it is a
     /// member: <see cref="ManagerReplica.JoinAsync"/> waits for that.</summary>
-    /// <param name="options">this method sets <see cref="ManagerOptions.InitialMember"/></param>
     /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<RunningManager> StartAsync(ManagerOptions options, LiveIdentity identity, CancellationToken ct)
     {
-        var member = await GroupStart.PrepareAsync(_log, ClientOf(identity), options.Managers(), context.Ids, ct);
+        // A new Raft log needs a member ID and the group's identity. The result is null if the log has a member.
+        var member = await GroupStart.PrepareAsync(
+            context.Paths.Log, ClientOf(identity), options.Managers(), context.Ids, ct);
         var running = await RunningManager.OpenAsync(options with { InitialMember = member }, identity, context);
         LogStarted(logger, options.Addresses.AdvertisedFrom(running.EndPoint));
         return running;
     }
 
-    /// <summary>A log may be discarded only while the other managers have a quorum without it.</summary>
-    /// <exception cref="GroupException">no leader confirms that</exception>
+    /// <summary>Call before discarding the Raft log: the other managers must have a quorum without it.</summary>
+    /// <exception cref="GroupException">none of them responds as the leader, which would prove the quorum</exception>
     public Task RequireQuorumAsync(LiveIdentity identity, IEnumerable<string> others, CancellationToken ct) =>
         ClientOf(identity).RequestGroupAsync(others, ct);
 
@@ -42,7 +41,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     public void DeleteData()
     {
         DurableFile.DeleteDirectory(context.Paths.History);
-        DurableFile.DeleteDirectory(_log);
+        DurableFile.DeleteDirectory(context.Paths.Log);
     }
 
     public async Task StopAsync(RunningManager running)
@@ -58,19 +57,26 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     public async Task<AddressChoice> FindAddressesAsync(
         StoredNode state, IEnumerable<string> managers, CancellationToken ct)
     {
-        var host = AddressChoice.OfThisHost();
+        var hostAddresses = AddressChoice.OfThisHost();
         var configured = state.AdvertiseAddress.Length > 0 ? state.AdvertiseAddress : context.Options.Advertise;
         try
         {
             if (configured.Length > 0)
-                return AddressChoice.From(state.ListenAddress, configured, context.Options.Listen, host);
+                return AddressChoice.From(state.ListenAddress, configured, context.Options.Listen, hostAddresses);
             var found = new List<IPEndPoint>();
             foreach (var manager in managers)
                 found.AddRange(await ResolveAsync(manager, ct));
             // Loopback addresses come last: they may be the local agent's address for this host's own manager.
             foreach (var manager in found.OrderBy(known => IPAddress.IsLoopback(known.Address)))
-                if (TryTowards(manager, state.ListenAddress, host) is { } choice)
-                    return choice;
+                try
+                {
+                    return AddressChoice.FromRouteTo(
+                        manager, state.ListenAddress, context.Options.Listen, hostAddresses);
+                }
+                catch (SocketException)
+                {
+                    // There is no route to this manager, so try the next one.
+                }
         }
         catch (FormatException e)
         {
@@ -82,18 +88,6 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
 
     private GroupClient ClientOf(LiveIdentity identity) =>
         new(ClusterConnector.ForNode(identity, context.Time), context.Time) { TotalTimeout = RequestTimeout };
-
-    private AddressChoice? TryTowards(IPEndPoint manager, string listen, IReadOnlyList<HostAddress> host)
-    {
-        try
-        {
-            return AddressChoice.FromRouteTo(manager, listen, context.Options.Listen, host);
-        }
-        catch (SocketException)
-        {
-            return null; // no route to this manager; the caller tries the next one
-        }
-    }
 
     /// <param name="manager">as the user wrote it: an address or a name, and a port</param>
     private static async Task<IEnumerable<IPEndPoint>> ResolveAsync(string manager, CancellationToken ct)

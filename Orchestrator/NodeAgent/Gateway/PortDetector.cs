@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Reads the ports on which a running container listens.</summary>
+/// <summary>A step of the agent's task loop: reads the ports on which a running container listens.</summary>
 public sealed record ScanPorts(ContainerObservation Container, DateTimeOffset At) : Step.Call;
 
 /// <summary>The progress of a task's port detection, from the first scan that found a port.</summary>
@@ -17,12 +17,14 @@ public sealed record PortScan
     /// <summary>When <see cref="Listening"/> last changed; null once it is stable.</summary>
     [Key(1)] public DateTimeOffset? ChangedAt { get; init; }
 
-    /// <summary>Null after the last scan.</summary>
+    /// <summary>When scanning ends; null after the last scan.</summary>
     [Key(2)] public DateTimeOffset? WatchUntil { get; init; }
 }
 
 /// <summary>Infers the container port that receives a domain's requests, from the container's exposed ports or from
 /// periodic scans of its listening sockets. Pure.</summary>
+/// <remarks>A task's <c>Scan</c> is null until a scan finds a port. Whenever the ports are stable, they are copied
+/// to <c>Status.Detected</c>, which the managers read. Scanning ends after <see cref="WatchTime"/>.</remarks>
 internal static class PortDetector
 {
     /// <summary>Programs open their ports one by one, so a set of ports must be stable for this long.</summary>
@@ -37,18 +39,20 @@ internal static class PortDetector
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(5);
 
-    public static bool IsScanning(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
-        && (task.Scan is null
-            ? task.Status.Detected is not { Listening.IsEmpty: false }
-            : task.Scan.WatchUntil is not null);
+    public static bool IsScanning(TaskRecord task)
+    {
+        var hasReportedPorts = task.Status.Detected is { Listening.IsEmpty: false };
+        var isFinished = task.Scan is null ? hasReportedPorts : task.Scan.WatchUntil is null;
+        return task.Assignment.PortDetection != PortDetection.None && !isFinished;
+    }
 
     /// <summary>The ports that receive the proxy's requests, if they are known before the task listens.</summary>
-    public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
-        task.Assignment.HttpPorts.Append(InfersPort(task) ? ExposedPort(running) : 0)
-            .Where(port => port > 0).Select(port => (uint)port);
-
-    private static bool InfersPort(TaskRecord task) =>
-        task.Assignment.PortDetection != PortDetection.Observed && IsScanning(task);
+    public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running)
+    {
+        var isPortKnown = task.Assignment.PortDetection == PortDetection.Observed; // scans are only diagnostic
+        var inferred = !isPortKnown && IsScanning(task) ? ExposedPort(running) : 0;
+        return task.Assignment.HttpPorts.Append(inferred).Where(port => port > 0).Select(port => (uint)port);
+    }
 
     /// <summary>Adds the detected ports to the status, and keeps the task Starting until its port is known.</summary>
     public static TaskStatus Apply(TaskRecord task, ContainerObservation running, TaskStatus status, DateTimeOffset now)
@@ -57,7 +61,8 @@ internal static class PortDetector
         if (mode == PortDetection.None)
             return status with { Detected = previous.Detected };
         var exposed = previous.Detected?.Exposed ?? ExposedPort(running);
-        var listening = task.Scan is { ChangedAt: null } stable ? stable.Listening : previous.Detected?.Listening ?? [];
+        var reported = previous.Detected?.Listening ?? [];
+        var listening = task.Scan is { ChangedAt: null } stableScan ? stableScan.Listening : reported;
         status = status with
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
@@ -89,8 +94,8 @@ internal static class PortDetector
             { ChangedAt: null } => MaxInterval, // the ports are stable
             _ => StableTime,
         };
-        return observed.ProbedAt is { } last && last <= now && now < last + interval
-            ? new Step.Wait(last + interval) { IsWatching = true }
+        return observed.ProbedAt is { } lastScan && lastScan <= now && now < lastScan + interval
+            ? new Step.Wait(lastScan + interval) { IsWatching = true } // a container event also ends the wait
             : new ScanPorts(observed.Container, now);
     }
 
@@ -122,7 +127,7 @@ internal static class PortDetector
     {
         PortDetection.Observed => false, // the service declares its ports, so detection only diagnoses a wrong one
         PortDetection.Required => listening.Length != 1, // the task is a replacement in an update
-        _ => listening.IsEmpty && age >= TimeSpan.Zero && age < MaxPortWait,
+        _ => listening.IsEmpty && age >= TimeSpan.Zero && age < MaxPortWait, // Reported, the mode of any other task
     };
 
     private static TimeSpan AgeOf(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>

@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>Copies one container's log into the queue of a log shipping plugin. A full queue blocks only this reader
-/// and never the task, because the runtime's log files act as the buffer.</summary>
+/// <summary>Copies one container's log into the queue of a sink, which is a log shipping plugin. A full queue blocks
+/// only this reader and never the task, because the runtime's log files act as the buffer.</summary>
 /// <remarks>While a reader lags, log rotation may delete lines that it has not read. A lagging reader therefore reopens
 /// the log at its saved position, and reports a gap if that position no longer exists.</remarks>
 internal sealed class SinkReader(
@@ -22,7 +22,7 @@ internal sealed class SinkReader(
     /// <summary>A lagging reader that gets no line for this long has reached the end of its open files.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(500);
 
-    private SinkCursor _container = saved;
+    private SinkCursor _cursor = saved;
     private bool _wasRunningAtOpen;
 
     /// <summary>The read position at the runtime's last system message. The runtime repeats that message after a
@@ -33,12 +33,12 @@ internal sealed class SinkReader(
     {
         Complete,
 
-        /// <summary>The reader reached the end of its open files, but rotation may have created newer ones.</summary>
-        Lagging,
-        Reopen,
+        /// <summary>The log stream ended while the reader lagged, so rotation may have created newer files.</summary>
+        EndedWhileLagging,
+        StoppedToReopen,
     }
 
-    public SinkCursor Container => _container;
+    public SinkCursor Container => _cursor;
 
     /// <summary>The container no longer exists, and all its entries are queued.</summary>
     public bool IsRemoved { get; private set; }
@@ -77,7 +77,7 @@ internal sealed class SinkReader(
         if (container is null)
             return await FinishRemovedAsync(ct);
         var outcome = container.State == ContainerState.Created ? ReadOutcome.Complete : await ReadAsync(container, ct);
-        if (outcome == ReadOutcome.Reopen)
+        if (outcome == ReadOutcome.StoppedToReopen)
             return false;
         if (await InspectAsync(ct) is not { } current)
         {
@@ -86,7 +86,7 @@ internal sealed class SinkReader(
             return await FinishRemovedAsync(ct);
         }
         // If the container was running when the log was opened, a lagging reader may have missed newer log files.
-        if (outcome == ReadOutcome.Lagging && _wasRunningAtOpen)
+        if (outcome == ReadOutcome.EndedWhileLagging && _wasRunningAtOpen)
             return false;
         await SetCompleteAsync(true, ct);
         return current.State != ContainerState.Running;
@@ -109,7 +109,7 @@ internal sealed class SinkReader(
         }
         catch (OperationCanceledException) when (idle.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            return ReadOutcome.Reopen;
+            return ReadOutcome.StoppedToReopen;
         }
     }
 
@@ -118,21 +118,21 @@ internal sealed class SinkReader(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
-        var (resumption, joiner) = (new LogResumption(_container.Position), new CharacterJoiner());
+        var (resumption, joiner) = (new LogResumption(_cursor.Position), new CharacterJoiner());
         var isRemoved = false;
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var openedAt = clock.GetUtcNow();
         var (blockedTime, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
         // Opening scans the whole log. Adding that time to the limit keeps a large log from being reopened constantly.
-        bool IsLagging() => blockedTime > MaxLag + openingTime;
+        bool IsLagging() => blockedTime > MaxLag + (openingTime ?? TimeSpan.Zero);
         await foreach (var piece in runtime.LogsAsync(container, options, linked.Token))
         {
-            idle.CancelAfter(Timeout.InfiniteTimeSpan);
+            idle.CancelAfter(Timeout.InfiniteTimeSpan); // stops the idle timer
             var line = joiner.Join(piece);
             if (line.Stream == LogStream.System)
             {
                 if (!resumption.IsSeeking && IsNewSystemMessage)
-                    await queue.WriteAsync(new SinkEntry(_lastSystemCursor = _container, line), ct);
+                    await queue.WriteAsync(new SinkEntry(_lastSystemCursor = _cursor, line), ct);
                 continue;
             }
             openingTime ??= clock.GetUtcNow() - openedAt;
@@ -140,7 +140,7 @@ internal sealed class SinkReader(
             if (IsLagging() && line.Timestamp > openedAt && !isRemoved)
             {
                 if (await InspectAsync(ct) is not null)
-                    return ReadOutcome.Reopen;
+                    return ReadOutcome.StoppedToReopen;
                 isRemoved = true; // the log cannot be reopened, so continue with the files that are still open
             }
             if (_wasRunningAtOpen)
@@ -153,10 +153,10 @@ internal sealed class SinkReader(
             if (IsLagging() && _wasRunningAtOpen && !isRemoved)
                 idle.CancelAfter(IdleTimeout);
         }
-        return isRemoved || IsLagging() ? ReadOutcome.Lagging : ReadOutcome.Complete;
+        return isRemoved || IsLagging() ? ReadOutcome.EndedWhileLagging : ReadOutcome.Complete;
     }
 
-    private bool IsNewSystemMessage => _lastSystemCursor is null || _lastSystemCursor.Position != _container.Position;
+    private bool IsNewSystemMessage => _lastSystemCursor is null || _lastSystemCursor.Position != _cursor.Position;
 
     /// <returns>how long the line waited for space in the queue</returns>
     private async ValueTask<TimeSpan> QueueLineAsync(
@@ -165,38 +165,38 @@ internal sealed class SinkReader(
         if (followsGap)
             await QueueGapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
         // Save the first position even if the plugin is down, so that a rotation is detected after a daemon restart.
-        if (_container.Position is null)
-            checkpoints.Put(_container with { Position = position with { Number = 0 } }); // just before this line
-        _container = _container with { Position = position, IsComplete = false };
+        if (_cursor.Position is null)
+            checkpoints.Put(_cursor with { Position = position with { Number = 0 } }); // just before this line
+        _cursor = _cursor with { Position = position, IsComplete = false };
         var begin = clock.GetTimestamp();
-        await queue.WriteAsync(new SinkEntry(_container, line), ct);
+        await queue.WriteAsync(new SinkEntry(_cursor, line), ct);
         return clock.GetElapsedTime(begin);
     }
 
     private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>
-        Timed.RunAsync(token => runtime.InspectAsync(_container.Id, token), InspectTimeout, clock, ct);
+        Timed.RunAsync(token => runtime.InspectAsync(_cursor.Id, token), InspectTimeout, clock, ct);
 
     /// <summary>Reports a gap, unless the log had been read to its end.</summary>
     private async Task AbandonLogAsync(string reason, CancellationToken ct)
     {
-        if (_container.IsComplete)
+        if (_cursor.IsComplete)
             return;
-        _container = _container with { IsComplete = true };
+        _cursor = _cursor with { IsComplete = true };
         await QueueGapAsync(reason, clock.GetUtcNow(), ct);
     }
 
     private ValueTask SetCompleteAsync(bool isComplete, CancellationToken ct)
     {
-        if (_container.IsComplete == isComplete)
+        if (_cursor.IsComplete == isComplete)
             return ValueTask.CompletedTask;
-        _container = _container with { IsComplete = isComplete };
-        return queue.WriteAsync(new SinkEntry(_container, null), ct);
+        _cursor = _cursor with { IsComplete = isComplete };
+        return queue.WriteAsync(new SinkEntry(_cursor, null), ct);
     }
 
     private ValueTask QueueGapAsync(string reason, DateTimeOffset time, CancellationToken ct) => queue.WriteAsync(
-        new SinkEntry(_container, new LogLine
+        new SinkEntry(_cursor, new LogLine
         {
-            TaskId = new TaskId(_container.TaskId), Stream = LogStream.System, Timestamp = time,
+            TaskId = new TaskId(_cursor.TaskId), Stream = LogStream.System, Timestamp = time,
             Text = Encoding.UTF8.GetBytes(reason),
         }), ct);
 }

@@ -25,8 +25,8 @@ internal static class InPlaceStepper
     {
         if (!CanRestart(task))
             return null;
-        if (task.Assignment is { Suspension: { } requested, DefersSuspension: false }
-            && requested.PhaseIn(task.Status) is null)
+        if (task.Assignment is { Suspension: { } requested, DefersSuspension: false } // the managers allow it now
+            && requested.PhaseIn(task.Status) is null) // and it has not begun yet
             return new Step.Report(Restarting(task, now).WithError($"stopped: {requested.Reason}") with
             {
                 Suspension = new() { Number = requested.Number, Since = now },
@@ -35,7 +35,7 @@ internal static class InPlaceStepper
         if (observed is not InspectResult.Present found || (task.IsPod && observed.PodContainers is null))
             return null;
         // A host or engine shutdown has removed the container, so there is nothing to restart.
-        if (found.Container is { Interruption: not null, StartedAt: null })
+        if (found.Container is { Interruption: not null, StartedAt: null }) // Interruption names that shutdown
             return null;
         if (IsSuspended(task))
             return WhileSuspended(task, found, now);
@@ -44,10 +44,10 @@ internal static class InPlaceStepper
         return AfterFailure(task, found, defaultStep, now);
     }
 
-    /// <summary>A task cannot restart if it is ending, was deleted by the managers, or is fenced by its node.</summary>
+    /// <summary>A task cannot restart if it is terminating, deleted by the managers, or fenced by its node.</summary>
     private static bool CanRestart(TaskRecord task) =>
         task is { IsDeleted: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
-        && task.Assignment.Desired < TaskState.Shutdown && task.Pod?.FinalStatus is null;
+        && task.Assignment.Desired < TaskState.Shutdown && task.Pod?.FinalStatus is null; // set on a terminating pod
 
     /// <summary>The task is stopping or stopped, and will start again.</summary>
     public static bool IsDown(TaskRecord task) =>
@@ -58,8 +58,8 @@ internal static class InPlaceStepper
         task.Status.Suspension?.Phase == SuspensionPhase.Resumed && !task.Status.State.IsTerminal()
         && VolumesOf(task.Assignment).Contains(engineName);
 
-    /// <returns>the engine's names of the task's volumes. The required volumes are included even if the suspension was
-    /// cancelled, because a former leader's data stream may still be open</returns>
+    /// <summary>The Docker names of the task's volumes, whose backups must be cancelled before it restarts. A former
+    /// leader's backup may still be reading after its suspension ended, so all required volumes count.</summary>
     public static IEnumerable<string> VolumesOf(Assignment task) =>
         task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
 
@@ -75,7 +75,7 @@ internal static class InPlaceStepper
         IsRestarting = true,
         IsPrimary = false,
         Message = "waiting to start again",
-        StoredMinReady = MinReadyKind.None,
+        StoredMinReady = MinReadyKind.None, // cancels a minReadySeconds period
         Timestamp = now > task.Status.Timestamp ? now : task.Status.Timestamp,
     };
 
@@ -96,7 +96,7 @@ internal static class InPlaceStepper
             return ReportPhase(SuspensionPhase.Resumed, RestartingError) with { RestartAt = now };
         return progress.Phase == SuspensionPhase.Stopping
             ? ReportPhase(SuspensionPhase.Stopped, task.Status.Error)
-            : new Step.Wait(deadline) { IsWatching = true };
+            : new Step.Wait(deadline) { IsWatching = true }; // a container event also ends the wait
 
         Step.Report ReportPhase(SuspensionPhase phase, string error) => new(task.Status.WithError(error) with
         {
@@ -130,7 +130,8 @@ internal static class InPlaceStepper
         return due > now && due <= now + PodProgress.RestartBackoff.Cap ? new Step.Wait(due) : new RestartTask();
     }
 
-    private static Step? AfterFailure(TaskRecord task, InspectResult.Present observed, Step defaultStep, DateTimeOffset now)
+    private static Step? AfterFailure(
+        TaskRecord task, InspectResult.Present observed, Step defaultStep, DateTimeOffset now)
     {
         if (task.Assignment.InPlaceRestart is not { } policy || (ulong)task.Status.Restarts >= policy.MaxAttempts)
             return null;
@@ -159,8 +160,8 @@ internal static class InPlaceStepper
         var ranStably = (exited.FinishedAt ?? now) - exited.StartedAt >= PodProgress.StableRun;
         var shortRuns = ranStably ? 1 : task.ShortRuns + 1;
         var reason = finalStatus.Error.Length > 0 ? finalStatus.Error : "the container has exited";
-        var details = (finalStatus.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
-        var status = Restarting(task, now).WithError($"restarting: {reason}", details) with
+        var errorDetails = (finalStatus.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };
+        var status = Restarting(task, now).WithError($"restarting: {reason}", errorDetails) with
         {
             Container = finalStatus.Container,
             Restarts = task.Status.Restarts + 1,

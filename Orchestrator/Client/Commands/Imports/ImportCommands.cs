@@ -4,10 +4,9 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>
-/// <c>swarmnet import</c>, from Docker Swarm (<c>Old</c>) to this cluster (<c>New</c>). Each argument names a unit: a
-/// stack, or a service outside a stack. A finding is a note, a warning that the user must accept, or a blocker.
-/// </summary>
+/// <summary><c>swarmnet import</c>, from Docker Swarm (<c>Old</c>) to this cluster (<c>New</c>). Each argument names a
+/// unit: a stack, or a service outside a stack. Planning yields findings: notes, warnings and blockers. A blocker, or a
+/// warning that the user has not accepted, stops the command. The error messages call these "open points".</summary>
 internal static class ImportCommands
 {
     private const string All = "--all";
@@ -106,7 +105,7 @@ internal static class ImportCommands
         var state = await import.ReadAsync(ct);
         var objects = new ObjectPlan(state, NamedUnits(cli));
         var plans = CutoverPlan.For(state, NamedUnits(cli) ?? state.Units);
-        foreach (var plan in plans)
+        foreach (var plan in plans) // a dry run on the managers; it skips placement while node labels are missing
             plan.Findings.AddRange(await ManagerCheck.RunAsync(cli, state.New, plan, objects.Labels.Count == 0, ct));
         PlanText.Write(cli.Out, state, objects, plans, NamedUnits(cli) ?? state.Units);
         return ExitCode.Ok;
@@ -135,20 +134,19 @@ internal static class ImportCommands
         if (plans.All(plan => plan.IsInProgress))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
         await ObjectImport.RunAsync(
-            import, state, objects, [.. CutoverPlan.GlobalFindings(state), .. plans.SelectMany(OpenFindings)], ct);
-
+            import, state, objects, [.. CutoverPlan.GlobalFindings(state), .. plans.SelectMany(FindingsToCheck)], ct);
         state = await import.ReadAsync(ct);
-        foreach (var plan in plans)
+        foreach (var plan in plans) // a dry run on the managers validates and schedules each service
             plan.Findings.AddRange(await ManagerCheck.RunAsync(cli, state.New, plan, checksPlacement: true, ct));
         import.RequireAccepted(
-            plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
+            plans.SelectMany(FindingsToCheck), "the cutover has open points, so no service was stopped");
         foreach (var group in plans)
         {
             // Tasks may have moved while the earlier groups were cut over.
             state = await import.ReadAsync(ct);
             foreach (var plan in CutoverPlan.For(state, group.Units).Where(plan => plan.Services.Count > 0))
             {
-                import.RequireAccepted(OpenFindings(plan), $"{plan.Title} has open points, so it was not stopped");
+                import.RequireAccepted(FindingsToCheck(plan), $"{plan.Title} has open points, so it was not stopped");
                 await new StackCutover(import, state.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
                 cli.Error.WriteLine(
@@ -158,7 +156,7 @@ internal static class ImportCommands
         }
         return ExitCode.Ok;
 
-        static IEnumerable<ImportFinding> OpenFindings(CutoverPlan plan) =>
+        static IEnumerable<ImportFinding> FindingsToCheck(CutoverPlan plan) =>
             plan.Findings.Where(finding => finding.Blocks || !plan.IsInProgress);
     }
 
@@ -167,7 +165,7 @@ internal static class ImportCommands
         RequireSelection(cli);
         using var import = new ImportRun(cli, RollbackFlags);
         var state = await import.ReadAsync(ct);
-        await import.Old.RemoveSecretReadersAsync(ct);
+        await import.Old.RemoveSecretReadersAsync(ct); // temporary Swarm services that an import may have left behind
         var plan = new SwarmRollbackPlan(state, NamedUnits(cli) ?? [.. state.Units]);
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
         import.RequireAccepted(
@@ -177,7 +175,7 @@ internal static class ImportCommands
             import.Log($"{unit} is not cut over.");
         if (plan.Services.Count == 0)
             return ExitCode.Ok;
-        foreach (var note in plan.Findings.Where(finding => finding.Risk is null))
+        foreach (var note in plan.Findings.Where(finding => finding.Risk is null)) // only a warning has a Risk
             cli.Error.WriteLine(note);
         await new SwarmRollback(import, state.Old, plan).RunAsync(ct);
         import.Log($"Back in Swarm: {string.Join(", ", plan.Units)}");

@@ -22,10 +22,13 @@ internal sealed class HelmRelease
     private readonly NamespacePlan _namespace;
     private readonly Dictionary<string, ServiceDto> _existing;
     private readonly string _digest = "";
-    private readonly string _action = HelmHook.Upgrade;
     private readonly bool _forcesUpgrade;
-    private readonly bool _isInstalling;
-    private readonly bool _isSameRelease;
+
+    /// <summary>Install or upgrade. It selects the hooks that run, such as pre-install and post-install.</summary>
+    private readonly string _action = HelmHook.Upgrade;
+
+    /// <summary>The plan has the digest of the deployed install or upgrade, so the hooks do not run again.</summary>
+    private readonly bool _repeatsRelease;
 
     /// <param name="firstAttempt">an earlier plan whose <see cref="NeedsUpgrade"/> is true; forces an upgrade</param>
     public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? firstAttempt = null)
@@ -36,17 +39,20 @@ internal sealed class HelmRelease
         Plan = ns.Stack with { IsFromManifests = true };
         if (ns.Hooks.IsEmpty)
             return;
-        var deployed = DeployedServicesInFiles();
-        _isInstalling = _existing.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
-        if (!_isInstalling)
-            Plan = WithExistingHookData(state);
+        var deployed = DeployedServicesInManifests();
+        var isFirstInstall = _existing.Count == 0 || deployed.Exists(IsUnfinishedInstallHook);
+        if (!isFirstInstall) // secrets and configs that are hooks keep their data
+            Plan = Plan with
+            {
+                Secrets = KeepData(Plan.Secrets, state.Secrets), Configs = KeepData(Plan.Configs, state.Configs),
+            };
         if (!Plan.Services.Any(IsHookJob))
             return;
-        _digest = firstAttempt?._digest ?? DigestOf(Plan); // the earlier attempt has pinned the images of the plan
+        // After a first attempt, the caller has pinned the images in the specs, which would change the digest.
+        _digest = firstAttempt?._digest ?? DigestOf(Plan);
         var repeatsInstall = !_forcesUpgrade && deployed.Count > 0 && deployed.TrueForAll(HasInstallDigest);
-        if (_isInstalling || repeatsInstall)
-            _action = HelmHook.Install;
-        _isSameRelease = repeatsInstall || ReusesHookRun();
+        _action = isFirstInstall || repeatsInstall ? HelmHook.Install : HelmHook.Upgrade;
+        _repeatsRelease = (repeatsInstall || HasHookRunForThisRelease()) && !isFirstInstall;
         Plan = Plan with { Services = [.. ServicesInHookOrder()] };
     }
 
@@ -54,16 +60,14 @@ internal sealed class HelmRelease
 
     /// <summary>Whether to plan again as an upgrade. This is needed if the digest is unchanged, but something outside
     /// it has changed: the data of a secret or config, a Service's settings, or the image behind a tag.</summary>
-    /// <param name="changes">the steps of <see cref="Plan"/>, with their images resolved</param>
-    public bool NeedsUpgrade(StackChanges changes) => _isSameRelease && !_isInstalling && HasChangesOutsideDigest(changes);
-
-    private static bool HasChangesOutsideDigest(StackChanges changes) =>
-        changes.Secrets.Concat(changes.Configs).Any(change => change.Kind == FileChangeKind.Replace)
-        || changes.Names.Any(change => change is { Current: not null, IsChange: true })
-        || changes.Services.Any(HasNewImage) || UsesOutdatedFileVersions(changes);
+    /// <param name="changes">the changes of <see cref="Plan"/>, with their images resolved</param>
+    public bool NeedsUpgrade(StackChanges changes) => _repeatsRelease
+        && (changes.Secrets.Concat(changes.Configs).Any(change => change.Kind == FileChangeKind.Replace)
+            || changes.Names.Any(change => change is { Current: not null, IsChange: true })
+            || changes.Services.Any(HasNewImage) || UsesOutdatedSecretOrConfig(changes));
 
     /// <summary>Detects an earlier deployment that rotated a secret or config, but did not update its users.</summary>
-    private static bool UsesOutdatedFileVersions(StackChanges changes)
+    private static bool UsesOutdatedSecretOrConfig(StackChanges changes)
     {
         var currentIds = changes.Secrets.Concat(changes.Configs).Select(file => file.Current?.Id).ToHashSet();
         return changes.Services.SelectMany(change => SpecContainers.Containers(change.Current?.Spec.TaskTemplate))
@@ -97,7 +101,7 @@ internal sealed class HelmRelease
         labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     /// <summary>The deployed services that are still in the manifests. Others have an older release's labels.</summary>
-    private List<ServiceDto> DeployedServicesInFiles()
+    private List<ServiceDto> DeployedServicesInManifests()
     {
         var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
         return _existing.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
@@ -106,7 +110,7 @@ internal sealed class HelmRelease
     private bool HasInstallDigest(ServiceDto service) =>
         service.Spec.Labels!.GetValueOrDefault(WorkloadLabels.Install) == _digest;
 
-    private bool ReusesHookRun() => HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"))
+    private bool HasHookRunForThisRelease() => HookJobsOf($"pre-{_action}").Concat(HookJobsOf($"post-{_action}"))
         .Any(hook => ReusableRunId(hook.Spec.Name!) is not null);
 
     private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(WorkloadLabels.Install)
@@ -120,16 +124,11 @@ internal sealed class HelmRelease
         && service.Spec.Mode?.ReplicatedJob is not null
         && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
 
-    /// <summary>Keeps existing secrets and configs that are hooks: charts generate a password only once.</summary>
-    private StackPlan WithExistingHookData(StackState state) => Plan with
+    /// <summary>Keeps existing secrets and configs that are hooks: charts generate a password only once. A null
+    /// <c>Request</c> marks the object as external, so the deployment leaves it unchanged.</summary>
+    private ImmutableArray<PlannedFile> KeepData(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> stored)
     {
-        Secrets = KeepHookData(Plan.Secrets, state.Secrets), Configs = KeepHookData(Plan.Configs, state.Configs),
-    };
-
-    private ImmutableArray<PlannedFile> KeepHookData(
-        ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
-    {
-        var names = existing.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var names = stored.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return [.. planned.Select(file => IsKept(file) ? file with { Request = null } : file)];
 
         bool IsKept(PlannedFile file) => file.Request is { Templating: null }
@@ -202,8 +201,8 @@ internal sealed class HelmRelease
     private string? ReusableRunId(string name)
     {
         var job = _existing.GetValueOrDefault(name);
-        var last = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunLabel) ?? "";
-        var isSameRelease = !_forcesUpgrade && last.StartsWith(RunIdPrefix, StringComparison.Ordinal);
-        return isSameRelease && OutcomeOf(job) != "failed" ? last : null;
+        var runId = job?.Spec.TaskTemplate?.ContainerSpec?.Labels?.GetValueOrDefault(RunLabel) ?? "";
+        var ranForThisRelease = !_forcesUpgrade && runId.StartsWith(RunIdPrefix, StringComparison.Ordinal);
+        return ranForThisRelease && OutcomeOf(job) != "failed" ? runId : null;
     }
 }

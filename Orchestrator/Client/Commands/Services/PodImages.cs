@@ -11,8 +11,9 @@ internal static class PodImages
         (spec?.PodContainers() ?? []).ToDictionary(item => item.Name!, item => item.ContainerSpec?.Image);
 
     /// <param name="before">the images by container name, as <see cref="Of"/> returned them before the change</param>
-    /// <param name="auth">the service's registry credentials, which are sent only to their own registry</param>
-    /// <returns>the credentials to store: auth, or if it holds none, the first login found for an image</returns>
+    /// <param name="auth">the service's registry credentials, which are sent only to their own registry. Null keeps the
+    /// stored ones. <see cref="RegistryCredentials.None"/> means that the main image's registry has no login</param>
+    /// <returns>the credentials to store; None is replaced by the first login found for another container</returns>
     public static async Task<string?> PinAsync(
         Invocation cli, ServiceSpecDto spec, IReadOnlyDictionary<string, string?> before, string? auth,
         CancellationToken ct)
@@ -24,18 +25,16 @@ internal static class PodImages
         {
             var wrapper = AsService(podContainer);
             var (container, oldImage) = (wrapper.Container(), before.GetValueOrDefault(podContainer.Name!));
-            var hasImageChanged = container.Image != oldImage;
+            var isNewReference = container.Image != oldImage; // compares name, tag and digest
             var isNewTag =
                 oldImage is null || ImagePinning.StripDigest(container.Image) != ImagePinning.StripDigest(oldImage);
             if (resolveMode == ImageFlags.Changed && !isNewTag)
                 container.Image = oldImage; // the same tag keeps its pinned digest
-            var shouldPin =
-                await ImagePinning.ShouldResolveAsync(cli, wrapper, resolveMode, hasImageChanged, isNewTag, ct);
+            var fallbackImage = isNewTag ? null : oldImage; // kept if the registry lookup fails
             var registryAuth =
                 RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] text ? text : null;
-            if (shouldPin)
-                await ImagePinning.PinAsync(
-                    cli, wrapper, hasImageChanged, registryAuth, isNewTag ? null : oldImage, ct);
+            if (await ImagePinning.ShouldResolveAsync(cli, wrapper, resolveMode, isNewReference, isNewTag, ct))
+                await ImagePinning.PinAsync(cli, wrapper, isNewReference, registryAuth, fallbackImage, ct);
         }
         return auth;
     }

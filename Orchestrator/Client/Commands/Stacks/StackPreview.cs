@@ -6,29 +6,29 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>A deployment's dry run: diffs the plan with the cluster into steps, and resolves image tags.</summary>
+/// <summary>A deployment's dry run: lists the changes from the cluster to the plan, and resolves image tags.</summary>
 internal static class StackPreview
 {
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
     public static async Task<NamespaceDeploy> CreateAsync(
         Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
-        plan = await LegacyHostAccess.OmitAsync(cli, plan, ct);
-        plan = await StackPaths.KeepSourcesAsync(cli, plan, ct);
+        plan = await LegacyHostAccess.OmitAsync(cli, plan, ct); // drops host access keys that older versions ignored
+        plan = await StackPaths.KeepSourcesAsync(cli, plan, ct); // mounts of project paths keep their deployed source
         var state = await StackState.ReadAsync(cli, plan, prunes, ct);
-        plan = await LegacyAliases.OmitAsync(cli, plan, state, ct);
+        plan = await LegacyAliases.OmitAsync(cli, plan, state, ct); // with older managers, new aliases restart tasks
         var changes = StackChanges.Diff(plan, state, prunes);
-        ServiceUpdateCalls.Warn(cli, RenamedData.Check(plan, state, changes));
+        ServiceUpdateCalls.Warn(cli, RenamedData.Check(plan, state, changes)); // a rename may abandon a volume's data
         var disabled = state.Services.Select(item => item.Spec.Name!).Where(plan.DisabledServices.Contains);
         foreach (var kept in prunes ? disabled : [])
             cli.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
                 + $"enabled. To remove it, run: swarmnet service rm {kept}");
         changes = changes with { AbsolutePaths = await AbsolutePaths.FindAsync(cli, changes, ct) };
-        await OneShotRetries.AddAsync(cli, changes, ct);
+        await OneShotRetries.AddAsync(cli, changes, ct); // reruns failed jobs that other services wait for
         return new(cli, plan, await CheckAsync(cli, plan, state, changes, ct));
     }
 
-    /// <returns>the steps with their images resolved</returns>
+    /// <returns>the changes with their images resolved</returns>
     /// <inheritdoc cref="CreateAsync"/>
     public static async Task<StackChanges> CheckAsync(
         Invocation cli, StackPlan plan, StackState state, StackChanges changes, CancellationToken ct)
@@ -39,7 +39,7 @@ internal static class StackPreview
         if (conflicts[true].Any())
             throw ComposeFiles.ErrorOf(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
         await BackupConflicts.CheckAsync(cli, plan, state, changes, ct);
-        // Versions before 0.4 ignore the label.
+        // Managers before version 0.4 (state format DataSafety) ignore the label that holds imagePullSecrets.
         if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
             && await cli.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
             cli.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "

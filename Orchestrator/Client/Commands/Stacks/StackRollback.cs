@@ -12,7 +12,7 @@ internal static class StackRollback
         + "earlier one; volumes keep their data.", RunAsync)
     {
         Examples = ["swarmnet stack rollback shop", "swarmnet stack rollback --to 3 shop"],
-        NameArgument = StackNames.Kind,
+        NameArgument = StackNames.Kind, // the only argument is the name of a stack
         Flags =
         [
             .. ConvergenceOptions.Flags(),
@@ -27,7 +27,8 @@ internal static class StackRollback
         var plan = await StackHistory.ReadAsync(cli, name => cli.Api.PlanStackRollbackAsync(name, requested, ct));
         ServiceUpdateCalls.Warn(cli, plan.Warnings);
         var retrier = new DeployRetrier(cli, timeout);
-        var supportsAtomic = await cli.Api.GetDeploymentBaseIndexAsync(ct) is not null; // all managers run 0.5 or later
+        // Only clusters whose managers all run version 0.5 or later report a Raft index for deployments.
+        var supportsAtomic = await cli.Api.GetDeploymentBaseIndexAsync(ct) is not null;
         if (supportsAtomic && await retrier.SendAsync(() => TrySubmitAsync(cli, stack, plan, ct), ct) is { } stored)
             return await FollowAsync(cli, stack, stored, retrier.TimeLeft, ct);
         return await RunStepwiseAsync(cli, stack, plan, timeout, ct);
@@ -73,7 +74,7 @@ internal static class StackRollback
         var deferred = await FindDeferredAsync(cli, stack, plan, ct);
         DeferredRemovals.Announce(cli, deferred.Select(change => change.Name));
         if (plan.Changes.Count > 0)
-            await cli.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct);
+            await cli.Api.BeginStackRevisionAsync(stack, plan.Revision, others: [], ct); // no other namespaces
         Announce(cli, stack, plan);
         await SendAsync(cli, stack, plan with { Changes = [.. plan.Changes.Except(deferred)] }, ct);
         var exitCode = await WaitAsync(cli, stack, plan, timeout, ct);
@@ -97,9 +98,10 @@ internal static class StackRollback
         Invocation cli, string stack, StackRollbackDto plan, TimeSpan? timeout, CancellationToken ct)
     {
         await cli.Out.FlushAsync(ct);
+        var newRevision = plan.Deployment; // created by the rollback, whereas plan.Revision is the one being restored
         return cli.IsOn("--detach")
             ? ExitCode.Ok
-            : await new StackWatcher(cli, stack, StackNames.Filter(stack)) { Revision = plan.Deployment }.WatchAsync(
+            : await new StackWatcher(cli, stack, StackNames.Filter(stack)) { Revision = newRevision }.WatchAsync(
                 plan.Services, plan.Services.ToHashSet(StringComparer.Ordinal),
                 cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
     }
@@ -129,7 +131,7 @@ internal static class StackRollback
         var restored = plan.Services.ToHashSet(StringComparer.Ordinal);
         var byKept = (await cli.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct))
             .ToLookup(service => restored.Contains(service.Spec.Name!));
-        var names = DeferredRemovals.Choose(byKept[false], byKept[true], desired: []);
+        var names = DeferredRemovals.Choose(removed: byKept[false], keptServices: byKept[true], desired: []);
         return removals.FindAll(change => names.Contains(change.Name));
     }
 

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Usage.History;
 
 /// <summary>Builds one service's usage time series. Each sample is the sum over its tasks. Samples and OOM kills are
-/// aggregated into time buckets, and each bucket is annotated with its deployments and scaling.</summary>
+/// aggregated per step (a fixed time interval), and each step is annotated with its deployments and scaling.</summary>
 internal sealed class ServiceSeries(ServiceId id)
 {
     /// <summary>The share of the tasks that must report. With fewer, extrapolation could fake a load change.</summary>
@@ -14,7 +14,7 @@ internal sealed class ServiceSeries(ServiceId id)
     private const double AtLimitRatio = 0.9;
 
     private readonly ulong _key = HistoryRow.KeyOf(id);
-    private MetricAccumulator _bucket;
+    private MetricAccumulator _step;
     private ChartAnnotation? _annotation;
     private Sums _sums;
 
@@ -49,29 +49,29 @@ internal sealed class ServiceSeries(ServiceId id)
         // A rate needs two readings, so a task that has just started is not expected to report yet.
         CountTasks(state, now - (2 * usage.Period) - TimeSpan.FromSeconds(5));
         var scale = ExtrapolationFactor();
-        _bucket.Add(UsageMetric.Cpu, _sums.Cpu * scale);
-        _bucket.Add(UsageMetric.Memory, _sums.Memory * scale);
-        _bucket.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
-        _bucket.Add(UsageMetric.NetworkOut, _sums.NetworkOut * scale);
-        _bucket.Add(UsageMetric.Tasks, _running);
+        _step.Add(UsageMetric.Cpu, _sums.Cpu * scale);
+        _step.Add(UsageMetric.Memory, _sums.Memory * scale);
+        _step.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
+        _step.Add(UsageMetric.NetworkOut, _sums.NetworkOut * scale);
+        _step.Add(UsageMetric.Tasks, _running);
         if (usage.RequestsOf(id) is { IsComplete: true } requests)
-            _bucket.Add(UsageMetric.Requests, requests.PerSecond);
+            _step.Add(UsageMetric.Requests, requests.PerSecond);
         if (_sums.Count > 0)
         {
-            _bucket.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu);
-            _bucket.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
-            _bucket.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu);
-            _bucket.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
+            _step.Add(UsageMetric.PeakTaskCpu, _sums.MaxCpu); // the step keeps the maximum
+            _step.Add(UsageMetric.PeakTaskMemory, _sums.MaxMemory);
+            _step.Add(UsageMetric.BusiestTaskCpu, _sums.MaxCpu); // the step keeps the average
+            _step.Add(UsageMetric.CpuLimited, _sums.MaxCpu >= AtLimitRatio * _cpuLimit ? 1 : 0);
         }
         _sums = default;
     }
 
     public void EndStep(List<HistoryRow> rows)
     {
-        rows.Add(_bucket.ToRow(_key));
+        rows.Add(_step.ToRow(_key));
         if (_annotation is { } annotation)
             rows.Add(HistoryRow.Of(_key, annotation));
-        (_bucket, _annotation) = (default, null);
+        (_step, _annotation) = (default, null);
     }
 
     /// <summary>The factor that compensates for tasks that did not report. NaN if too many are missing.</summary>
@@ -112,7 +112,7 @@ internal sealed class ServiceSeries(ServiceId id)
         foreach (var task in failures.Values)
             if ((_seenFailures is null ? task.Meta.UpdatedAt >= since : !_seenFailures.ContainsKey(task.Key))
                 && OomKills.LimitOf(state, task) is { } limit)
-                _bucket.Add(UsageMetric.OomKillLimit, limit);
+                _step.Add(UsageMetric.OomKillLimit, limit);
         _seenFailures = failures;
     }
 

@@ -9,7 +9,7 @@ namespace Orchestrator.Core.Model;
 [Union(3, typeof(AgentDescription))]
 [Union(4, typeof(NetworkAck))]
 [Union(5, typeof(UsageReport))]
-[Union(6, typeof(ActivationRequest))]
+[Union(6, typeof(ActivationRequest))] // requests a scale-up from zero
 public abstract record AgentMessage;
 
 /// <summary>First frame of a session.</summary>
@@ -21,7 +21,7 @@ public sealed record AgentHello : AgentMessage
     /// <summary>Secrets and configs that the agent has from an earlier session, and need not receive again.</summary>
     [Key(1)] public ImmutableArray<FileId> Files { get; init; } = [];
 
-    /// <summary>The agent can read a <see cref="DialBackMessage"/>.</summary>
+    /// <summary>The agent can open a log or exec stream on request, by a <see cref="DialBackMessage"/>.</summary>
     [Key(2)] public bool SupportsStreams { get; init; }
 
     /// <summary>Null from version 0.2 and earlier, which cannot rotate the CA. A change starts a new session.</summary>
@@ -97,10 +97,8 @@ public sealed record SessionSettings : ManagerMessage
     [Key(6)] public TimeSpan UsagePeriod { get; init; }
 }
 
-/// <summary>
-/// The node's tasks: a full set (<see cref="Complete"/>), or a delta against the set numbered <see cref="AppliesTo"/>.
-/// A mismatch means a lost frame: the agent reconnects and gets a complete set.
-/// </summary>
+/// <summary>The node's tasks: a <see cref="Complete"/> set, or a delta against the set numbered
+/// <see cref="AppliesTo"/>. After a lost frame, the numbers differ, so the agent reconnects for a full set.</summary>
 [MessagePackObject]
 public sealed record AssignmentSet : ManagerMessage
 {
@@ -191,10 +189,8 @@ public sealed record Assignment
     /// <summary>The policy for restarting the main container without ending the task; null for never.</summary>
     [Key(25)] public RestartPolicy? InPlaceRestart { get; init; }
 
-    /// <summary>
-    /// Like Kubernetes' <c>minReadySeconds</c>. If not null, the task counts as running only after it has listened on
-    /// its HTTP ports and been ready for this long. Can change while the task starts.
-    /// </summary>
+    /// <summary>Like Kubernetes' <c>minReadySeconds</c>. If not null, the task counts as running only after it has
+    /// listened on its HTTP ports and been ready for this long. It can change while the task starts.</summary>
     [Key(26)] public TimeSpan? MinReady { get; init; }
 
     /// <inheritdoc cref="ServiceTask.StartsAfter"/>
@@ -203,32 +199,27 @@ public sealed record Assignment
     /// <summary>Since version 0.4: the leader responds to requests for images that the node cannot pull.</summary>
     [Key(28)] public bool OffersPeerImages { get; init; }
 
-    /// <summary>
-    /// A database dump is to be loaded, so the task counts as running only once it listens on a port of its image.
-    /// Database images initialize with a temporary server that passes health checks, but listens only locally.
-    /// </summary>
+    /// <summary>A database dump will be loaded, so the task counts as running only once it listens on a port of its
+    /// image. While a database initializes, a temporary server passes health checks but listens only locally.</summary>
     [Key(29)] public bool MustListen { get; init; }
 
-    /// <summary>
-    /// The old tasks stay as fallbacks until the <see cref="MinReady"/> period ends, so a task that has passed a health
-    /// check or probe counts as running at once. Agents before version 0.5 keep it in Starting instead.
-    /// </summary>
+    /// <summary>The old tasks keep running as fallbacks during the <see cref="MinReady"/> period. This task therefore
+    /// need not wait for that period: it counts as running once it has passed a health check or probe. Agents before
+    /// version 0.5 ignore this, and keep the task in Starting.</summary>
     [Key(30)] public bool HasFallback { get; init; }
 
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }
 
-/// <summary>
-/// A delta of the secrets and configs that the node's tasks need. They are sent before the tasks.
-/// Only for agents with <see cref="AgentCapabilities.TaskFiles"/>.
-/// </summary>
+/// <summary>A delta of the secrets and configs that the node's tasks need. It is sent before the tasks, and only to
+/// agents that report the capability <see cref="AgentCapabilities.TaskFiles"/>.</summary>
 [MessagePackObject]
 public sealed record SecretOrConfigSet : ManagerMessage
 {
     [Key(0)] public ImmutableArray<SecretOrConfigContent> Put { get; init; } = [];
 
-    /// <summary>Files that no task on the node needs any more, which the agent must discard.</summary>
+    /// <summary>Secrets and configs that no task on the node needs any more, which the agent must discard.</summary>
     [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
 
     /// <summary>Sent after their tasks. Only for agents with <see cref="AgentCapabilities.SecretDrivers"/>.</summary>
@@ -294,16 +285,12 @@ public sealed record LogOptions
     /// <summary>Last lines of each task; -1 = all.</summary>
     [Key(4)] public int Tail { get; init; } = -1;
 
-    /// <summary>
-    /// Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>. Version 0.1
-    /// ignores this and sends the log, so also request zero log lines.
-    /// </summary>
+    /// <summary>Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>.
+    /// Agents of version 0.1 ignore this and send the log, so the caller must also request zero log lines.</summary>
     [Key(5)] public bool SendsUsage { get; init; }
 
-    /// <summary>
-    /// The name of an init container or sidecar. A task without such a container returns its main container's log, so
-    /// the manager requests only tasks for which that is correct.
-    /// </summary>
+    /// <summary>The init container or sidecar whose log to send. For a task without such a container, the agent sends
+    /// the main container's log, so the manager must omit the tasks for which that would be the wrong log.</summary>
     [Key(6)] public string Container { get; init; } = "";
 
     [Key(7)] public bool AllContainers { get; init; }

@@ -24,15 +24,13 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     private readonly ManagerContext _manager = view.Manager!;
     private readonly string _id = view.Manager!.Ids.Next();
 
-    private StandaloneContainer? Reservation => _manager.Store.Current.Standalones.GetValueOrDefault(_id);
-
     public static async Task RespondAsync(HttpContext http, ApiContext context)
     {
         var (view, body) = (context.Engines.For(http), await JsonTree.ReadAsync(http));
         if (view.Manager is { } cluster)
             await ReadBarrierMiddleware.RunBarrierAsync(cluster, http.RequestAborted);
         IReadOnlyList<string> warnings = [];
-        // Admission plugins also review requests on the Docker socket that tasks mount, which shows only this host.
+        // On the Docker socket that tasks mount, view.Manager is null, but admission plugins must still be asked.
         if (context.ManagerFor(http) is { } manager && PluginAdmission.AreEnabled(manager.State))
             (body, warnings) = await ContainerAdmission.RunAsync(http, manager, http.Argument("name"), body);
         var created = view.IsCluster
@@ -48,18 +46,17 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         ClusterFormat.Require(_manager, Formats.Standalones, "standalone containers");
         var before = _manager.Store.Current;
         ImagePolicy.Require(before, request.Image);
-        // A survey lists one engine's containers, volumes and networks, and its copy of the image.
-        var inventories = await view.CallAllAsync(
+        var inventories = await view.CallAllAsync( // each node's containers, volumes, networks and copy of the image
             engine => NodeInventory.ReadAsync(engine, request, ct), NodeEngine.PingTimeout, ct);
         var now = _manager.Time.GetUtcNow();
-        // Syncs the stored container records with the engines' listings before the placement.
+        // Reconciles the stored container records with the nodes that responded, before the placement.
         var corrections = inventories.Found.SelectMany(inventory => StandaloneRecords.Decide(
             before, inventory.Engine.Node!.Id, StandaloneListing.Read(inventory.Value.Containers), now));
         await Task.WhenAll(corrections.Select(change => _manager.ProposeAsync([change], ct)));
-        var source = ImageCopies.Newest(inventories.Found.Select(inventory => (inventory.Engine, inventory.Value.Image)))
+        var source = ImageCopies.Newest(inventories.Found.Select(found => (found.Engine, found.Value.Image)))
             ?? throw inventories.NotFound($"No such image: {request.Image}");
-        var target = view.Of(await ReserveAsync(inventories, ct))!;
-        return await CreateOnAsync(target, source, inventories, ct);
+        var targetEngine = view.Of(await ReserveAsync(inventories, ct))!;
+        return await CreateOnAsync(targetEngine, source, inventories, ct);
     }
 
     private async Task<JsonNode> CreateOnAsync(
@@ -93,7 +90,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     private async Task<NodeId> ReserveAsync(EngineResults<NodeInventory> inventories, CancellationToken ct)
     {
         var planner = new ContainerPlanner(
-            request, inventories.Found.ToDictionary(inventory => inventory.Engine.Node!.Id, inventory => inventory.Value),
+            request, inventories.Found.ToDictionary(found => found.Engine.Node!.Id, found => found.Value),
             inventories.Unreachable.ToDictionary(missing => missing.Engine.Node!.Id, missing => missing.Error),
             context.Node.Status.NodeId);
         var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
@@ -155,7 +152,8 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         try
         {
             await _manager.CommitAsync(
-                _ => Reservation is { } stored ? [change(stored)] : [], CancellationToken.None);
+                _ => _manager.Store.Current.Standalones.GetValueOrDefault(_id) is { } stored ? [change(stored)] : [],
+                CancellationToken.None);
         }
         catch (Exception e) when (e is ApiException or ProposalException)
         {

@@ -7,7 +7,8 @@ namespace Orchestrator.Manager.Api.ServiceNames;
 /// <summary>Moves a Kubernetes Service's published ports when the Service switches to another workload. The ports move
 /// in the same transaction as the switch, so they are never closed and keep their numbers. Only the port allocations
 /// change here. The deployment updates the specs of both workloads afterwards, in any order. Pure.</summary>
-/// <remarks>A <see cref="ServiceNameRecord"/> is a Kubernetes Service, and a <c>Service</c> is a workload.</remarks>
+/// <remarks>The type <see cref="ServiceNameRecord"/> is a Kubernetes Service, and the type <c>Service</c> a workload.
+/// A published port's name records its owner: the one pod that it targets, or else the Kubernetes Service.</remarks>
 internal static class PortHandover
 {
     /// <summary>Requests a published port whose number the managers assign, like an automatic nodePort.</summary>
@@ -18,11 +19,10 @@ internal static class PortHandover
         StateSnapshot state, ServiceNameRecord stored, ServiceNameSpec next, DateTimeOffset now)
     {
         if (WorkloadOf(state, stored.Spec) is not { } source || WorkloadOf(state, next) is not { } target
-            || stored.Spec.Services[0] == next.Services[0])
+            || BackendOf(stored.Spec) == BackendOf(next))
             return [];
         var (keptPorts, movedPorts) = (source.IngressPorts, ImmutableArray<PortConfig>.Empty);
-        // A port that targets a single pod is named after that pod's slot. Any other is named after its Service.
-        var portName = SlotTargets.PortNameOf(next.Services[0]) ?? next.Name;
+        var portName = SlotTargets.PortNameOf(BackendOf(next)) ?? next.Name;
         foreach (var port in next.Ports)
         {
             var toMove = PortsToMove(state, stored, next, source with { IngressPorts = keptPorts }, port);
@@ -36,6 +36,9 @@ internal static class PortHandover
             return [WithPorts(target, keptPorts.AddRange(movedPorts), now)];
         return [WithPorts(source, keptPorts, now), WithPorts(target, target.IngressPorts.AddRange(movedPorts), now)];
     }
+
+    /// <summary>The name of a workload, or of one StatefulSet pod. Only the latter has a port name.</summary>
+    private static string BackendOf(ServiceNameSpec spec) => spec.Services[0];
 
     private static Change WithPorts(Service workload, ImmutableArray<PortConfig> ports, DateTimeOffset now) =>
         Change.Update(workload with { Meta = workload.Meta.Touched(now), IngressPorts = ports });
@@ -73,13 +76,13 @@ internal static class PortHandover
             .Where(config => config.Protocol == port.Protocol && config.Target == target).ToList();
         if (assigned.Find(config => config.Name == stored.Spec.Name) is { } named)
             return named;
-        // A port that is unnamed or named after a pod may be shared. It moves only if no other Service needs it.
+        // A port that no Kubernetes Service owns may be shared. It moves only if no other Service needs it.
         var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
             other.Id != stored.Id && other.Spec.Services.SequenceEqual(stored.Spec.Services) && NeedsPort(other.Spec));
-        var portName = SlotTargets.PortNameOf(stored.Spec.Services[0]) ?? "";
+        var portName = SlotTargets.PortNameOf(BackendOf(stored.Spec)) ?? "";
         return isShared ? null : assigned.Find(config => config.Name == portName);
 
-        // The other Service requests an automatic nodePort for the same target, and no port is named after it.
+        // The other Service requests an automatic nodePort for the same target, and owns no such port.
         bool NeedsPort(ServiceNameSpec spec) => !assigned.Exists(config => config.Name == spec.Name)
             && spec.Ports.Any(mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target
                 && Publishes(spec, AutomaticNodePort, mapped));

@@ -19,7 +19,7 @@ internal sealed class BackupStep(
         // A backup of the cluster state also covers the images that were pushed to nodes instead of a registry.
         var images = run.IsCluster ? new ImageBackups(context.Streams, context.Time, context.Self, state) : null;
         var warning = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
-        foreach (var call in _plan.Calls())
+        foreach (var call in _plan.Calls()) // lazy: the plan reads each call's Result to choose the next call
         {
             var result = await SendAsync(call, ct);
             call.Result = result with { Error = BackupWorker.Sanitize(result.Error) };
@@ -41,7 +41,7 @@ internal sealed class BackupStep(
                 return await Send(input: null, output: null, ct);
             if (run.IsCluster)
                 return await Send(WriteClusterAsync, output: null, ct);
-            // UndoSettings is set for the dump that is taken before a restore, so that the restore can be undone.
+            // A safety dump is taken before a restore, so that the restore can be undone. It has its own settings.
             var dump = CommandOf(call.SafetyDumpSettings ?? run.Settings);
             return dump.WithErrorOutput(await Send(dump.ExportAsync, output: null, ct));
         }
@@ -57,6 +57,7 @@ internal sealed class BackupStep(
                 .RunAsync(run.NodeId ?? context.Self, request, token);
     }
 
+    /// <summary>The database's dump or load command, in a task that mounts the node's copy of the volume.</summary>
     private DumpCommand CommandOf(BackupSettings settings) => new(
         context.Streams, CommandTargets.Find(state, run with { Settings = settings }, _plan.Copy), settings.Command);
 

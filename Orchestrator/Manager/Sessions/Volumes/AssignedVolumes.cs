@@ -14,8 +14,8 @@ internal static class AssignedVolumes
         foreach (var (name, mount) in VolumeMounts.Of(state, task))
         {
             var copies = state.Volumes.StartingWith($"{name}/{assignment.NodeId.Value}/").Select(pair => pair.Value);
-            // An evicted task may still create its former volume. Label that one too, because an unlabelled volume
-            // would look as if a user had created it.
+            // If the node's copy was replaced, a task that was evicted from it may still be starting, and create the
+            // Docker volume under its default name. That volume needs the ID label too, or it would look user-created.
             var volume = copies.FirstOrDefault(copy => copy.IsActive)
                 ?? copies.FirstOrDefault(copy => task.Eviction is not null && copy.EngineName == name);
             if (volume is null)
@@ -41,7 +41,7 @@ internal static class AssignedVolumes
                     : assignment.RequiredVolumes,
             };
         }
-        // A database that is loading a restored dump must get no traffic.
+        // A database that is loading a dump from a backup must get no traffic, so its host ports are not published.
         return DumpLoads.HasUnpublishedHostPorts(state, task) ? assignment with { HostPorts = [] } : assignment;
     }
 

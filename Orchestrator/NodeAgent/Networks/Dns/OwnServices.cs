@@ -5,11 +5,12 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// resolves to the starting replicas until one is ready. Pure.</summary>
 internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, RoutedNetwork> networks)
 {
-    /// <summary>Keeps the table small while a large service starts.</summary>
+    /// <summary>Keeps the node's DNS table small while a large service starts.</summary>
     private const int MaxPeers = 16;
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
+    /// <param name="own">the addresses of the task that sends the query</param>
     /// <returns>null if the task gets the same DNS answers as any other client</returns>
     public DnsOwnService? Of(ServiceId? id, NetworkAddress[] own)
     {
@@ -17,8 +18,8 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
             return null;
         if (!service.IsSingle && (service.PublishesNotReady || _tasks[service.Id].Any(task => task.IsReady)))
             return null; // the ordinary records already list replicas
-        var peers = _tasks[service.Id].Where(task => task.IsDesired).Take(service.IsSingle ? 0 : MaxPeers)
-            .SelectMany(task => task.Addresses);
+        var peers = _tasks[service.Id].Where(task => task.IsDesired) // desired to run, whether ready or not
+            .Take(service.IsSingle ? 0 : MaxPeers).SelectMany(task => task.Addresses);
         var addresses = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
         foreach (var group in own.UnionBy(peers, address => address.Address).GroupBy(address => address.Network))
             if (networks.TryGetValue(group.Key, out var network))
