@@ -20,7 +20,7 @@ internal static class ProgressLines
     public static IReadOnlyList<string> Render(
         ServiceSnapshot service, ServiceProgress progress, RolloutState rollout, LineStyle style)
     {
-        if (service.FirstRunAt is not null)
+        if (service.FirstRunAt is not null) // a cron job has no tasks to show before its first run
             return [rollout.Message];
         var isSummary = progress.Slots.Count > style.MaxSlots;
         var slots = isSummary ? progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxErrors) : progress.Slots;
@@ -28,12 +28,12 @@ internal static class ProgressLines
         List<string> lines = [$"overall progress: {progress.Done} out of {progress.Total} {noun}"];
         if (service.UpdateState is "rollback_started")
             lines.Add($"rollback: {service.UpdateMessage}");
-        // The update waits for a job, has a canary analysis, or has no task that ran the new version.
+        // The message names the awaited job, reports the canary analysis, or says why the new version never ran.
         if (service.WaitsForJob || service.IsAnalyzed || service.IsUnverified)
             lines.Add(service.UpdateMessage);
         var width = progress.Slots.Count == 0 ? 0 : progress.Slots.Max(slot => slot.Label.Length);
         lines.AddRange(slots.Select(slot => Line(slot, width, style)));
-        // An old task may stay beside its canary.
+        // During a canary stage, an old task may keep running, so it is not shown as stopping.
         if (progress.Stopping > 0 && progress.Done >= progress.Total && !service.IsAnalyzed && !service.IsCanary)
             lines.Add($"still stopping: {progress.Stopping} {(progress.Stopping == 1 ? "task" : "tasks")}");
         if (FinalLine(service, progress, rollout) is { } finalLine)
@@ -73,7 +73,7 @@ internal static class ProgressLines
     private static string Colourize(string text, string colour, LineStyle style) =>
         style.Colour ? colour + text + Reset : text;
 
-    /// <summary>A line that wraps would break the redrawing.</summary>
+    /// <summary>Keeps a line from wrapping, which would break the redrawing. Colour codes have no width.</summary>
     public static string Truncate(string line, LineStyle style)
     {
         if (style.Width <= 0)

@@ -3,17 +3,17 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-// In these names, "Page" is the web UI and "LooksOnly" means read-only.
-/// <summary>A request for a web UI token.</summary>
+/// <summary>A request for a web UI login token.</summary>
 public sealed record PageTokenRequestDto
 {
     /// <summary>The token's lifetime; 0 = 12 hours.</summary>
     public long Seconds { get; set; }
 
+    /// <summary>Requests a read-only token.</summary>
     public bool LooksOnly { get; set; }
 }
 
-/// <summary>A web UI token.</summary>
+/// <summary>A web UI login token, which may be read-only.</summary>
 public sealed record PageTokenDto
 {
     [JsonPropertyName("ID")]
@@ -28,11 +28,11 @@ public sealed record PageTokenDto
     /// <summary>The login URL. It contains the token and is secret. Only in the create response.</summary>
     public string? Address { get; set; }
 
-    /// <summary>SHA-256 of a certificate that browsers do not trust, in their format. Only with the address.</summary>
+    /// <summary>SHA-256 of an untrusted certificate, as browsers show it. Only in the create response.</summary>
     public string? Fingerprint { get; set; }
 }
 
-/// <summary>The permissions and expiry of a web UI session.</summary>
+/// <summary>The permissions and expiry of a web UI session, which may be read-only.</summary>
 public sealed record PageSessionDto
 {
     public bool LooksOnly { get; set; }
@@ -85,7 +85,7 @@ public sealed record WatchDto
 
     public IReadOnlyList<NodeDto>? Nodes { get; set; }
 
-    /// <summary>With their status.</summary>
+    /// <summary>Each service includes its status.</summary>
     public IReadOnlyList<ServiceDto>? Services { get; set; }
 
     public IReadOnlyList<TaskRowDto>? Tasks { get; set; }

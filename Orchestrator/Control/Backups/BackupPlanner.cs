@@ -3,11 +3,11 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>
-/// Decides the state transitions of backups and restores that need no restic command: leaving the queue, stopping tasks
-/// and timing out. A run is one volume's backup or restore. The runs for all volumes of the same tasks form a
-/// consistency group, which advances as a unit and is represented by its first run. Pure.
-/// </summary>
+/// <summary>Decides the state transitions of backups and restores that need no restic command: leaving the queue,
+/// stopping tasks and timing out. A run is one volume's backup or restore. The runs for all volumes of the same tasks
+/// form a consistency group, which advances as a unit and is represented by its first run. Pure.</summary>
+/// <remarks>A backup's phases are Queued, Preparing, Precopying and Stopping (only if it stops tasks), Saving, Pruning.
+/// A restore of files has Queued, Preparing, Restoring, Stopping. For dumps see <see cref="RunTransitions"/>.</remarks>
 public static class BackupPlanner
 {
     /// <summary>The maximum number of concurrent backups per namespace. Restores are not limited.</summary>
@@ -65,7 +65,7 @@ public static class BackupPlanner
             return runs.Any(member => hasWorker(member.Id)) ? [] : transitions.Fail(run.Error);
         if (ErrorOf(run, transitions, restoringVolumes, now) is { } error)
             return [.. runs.Select(member => Change.Update(member with { Error = error }))];
-        // Another run may have started on the repository. Its pruning could lock it while these tasks are stopped.
+        // Keep the tasks running while another run uses the repository, whose pruning lock would add to their downtime.
         if (IsBackupWaitingToStop(run) && runs.Any(member => IsRepositoryBusy(member, started)))
             return [];
         if (AreAllStopping(runs))
@@ -89,7 +89,7 @@ public static class BackupPlanner
             return error;
         if (transitions.WasResumedEarly)
             return Suspensions.ResumedError;
-        var blocksRestore = IsBackupWaitingToStop(run) && runs.Any(member => restoringVolumes.Contains(member.TargetKey));
+        var blocksRestore = IsBackupWaitingToStop(run) && runs.Any(item => restoringVolumes.Contains(item.TargetKey));
         return blocksRestore ? "cancelled for a restore, while it waited to stop the tasks" : null;
     }
 
@@ -118,7 +118,8 @@ public static class BackupPlanner
             or { Phase: BackupPhase.Queued, Group.Length: > 0 } // its snapshots are already chosen
             or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsIntoNewVolume: true };
 
-    /// <summary>Such a run must not block other runs, because it may be waiting for a replica's restore.</summary>
+    /// <summary>Whether the run may not stop its tasks yet, for the reason in <see cref="BackupRun.Waiting"/>. It must
+    /// not block other runs, because it may be waiting for one of them to restore another replica.</summary>
     private static bool IsWaitingToStop(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
@@ -142,10 +143,8 @@ public static class BackupPlanner
                 + (IsBackupWaitingToStop(run) ? ". A dump or a live backup needs no stop" : "");
     }
 
-    /// <summary>
-    /// Pruning locks a repository exclusively, so backups of one namespace to one repository run serially. Other
-    /// namespaces wait only during Preparing, because two concurrent initializations would damage the repository.
-    /// </summary>
+    /// <summary>Backups of one namespace to one repository run serially, because pruning locks the repository. Other
+    /// namespaces wait only during Preparing, because two concurrent initializations would damage it.</summary>
     private static string? ReasonToStayQueued(BackupRun run, BackupRun[] started)
     {
         if (started.Any(other => other.TargetKey == run.TargetKey))

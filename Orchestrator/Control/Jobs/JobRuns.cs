@@ -6,8 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>Starts, ends and expires a job's runs, as a CronJob does with its Jobs. An open run is one that has not
-/// ended. Pure.</summary>
+/// <summary>Starts, ends and expires a job's runs, as a CronJob does with its Jobs. Pure.</summary>
 public static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed, because no leader was there to start it.</summary>
@@ -30,8 +29,7 @@ public static class JobRuns
 
     /// <summary>Reruns a job on a forced update, or if it has no schedule and its task template changes.</summary>
     /// <remarks>After any other change, the active runs continue with the new spec.</remarks>
-    /// <param name="template">the new template revision</param>
-    public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong template, DateTimeOffset now)
+    public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong templateRevision, DateTimeOffset now)
     {
         if (!spec.Mode.IsJob)
             return null;
@@ -39,18 +37,18 @@ public static class JobRuns
         var isScheduled = ServiceOptions.Schedule.Of(spec).Length > 0;
         var scheduleChanged = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
             || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
-            || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
+            || spec.MatchesEitherDay != old.Spec.MatchesEitherDay; // cron's day-of-month OR day-of-week rule
         var scheduledUpTo = scheduleChanged ? now : job.ScheduledUpTo ?? now; // no earlier time will start a run
         job = job with
         {
             ScheduledUpTo = isScheduled ? scheduledUpTo : null,
             Runs = [.. job.Runs.Select(run => run.IsActive && HaveSameWork(old.Spec, spec)
-                ? run with { Revision = template } : run)],
+                ? run with { Revision = templateRevision } : run)],
         };
         if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
             return job;
         var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
-        return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), template, now, dueAt: null);
+        return WithNewRun(mayOverlap ? job : WithRunsStopped(job, now), templateRevision, now, dueAt: null);
     }
 
     /// <summary>Ignores changes to probes and to secret or config versions, which must not rerun a job.</summary>
@@ -110,9 +108,9 @@ public static class JobRuns
         return true;
     }
 
-    private static JobStatus WithNewRun(JobStatus job, ulong template, DateTimeOffset now, DateTimeOffset? dueAt)
+    private static JobStatus WithNewRun(JobStatus job, ulong revision, DateTimeOffset now, DateTimeOffset? dueAt)
     {
-        var run = new JobRun { Number = job.LastRun + 1, Revision = template, StartedAt = now, DueAt = dueAt };
+        var run = new JobRun { Number = job.LastRun + 1, Revision = revision, StartedAt = now, DueAt = dueAt };
         return job with { Runs = job.Runs.Add(run), LastRun = run.Number };
     }
 
@@ -135,7 +133,7 @@ public static class JobRuns
         job = job with { ScheduledUpTo = due }; // even if this run is skipped below
         var overlap = ServiceOptions.ScheduleOverlap.Of(service.Spec);
         var isBlocked = overlap == JobOverlap.Forbid
-            ? job.Runs.Any(run => run.IsActive && !StalledRuns.IsIdle(plan, run))
+            ? job.Runs.Any(run => run.IsActive && !StalledRuns.IsIdle(plan, run)) // idle: all of its tasks are waiting
             : job.Runs.Count(run => run.IsActive) >= MaxRuns;
         var isMissed = plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec);
         if (isBlocked || isMissed || ServiceOptions.ScheduleSuspended.Of(service.Spec))
@@ -165,7 +163,7 @@ public static class JobRuns
             return Ended(JobOutcome.Failed,
                 $"{failedPermanently} of {completed + failedPermanently} tasks failed permanently{LastError(failed)}");
         var newestRun = service.Job!.LastRun;
-        // An older run whose tasks only wait or retry is ended, so that runs do not pile up.
+        // An older run has stalled if its tasks only wait or retry. It is ended, so that runs do not pile up.
         if (run.Number == newestRun || !StalledRuns.IsStalled(plan, run))
             return run;
         return failures == 0
@@ -184,8 +182,9 @@ public static class JobRuns
     private static ImmutableArray<JobRun> Retained(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
-        var endedLeft = runs.Count(run => !run.IsActive); // counts down to 1 for the newest ended run
-        return [.. runs.Where(run => run.IsActive || StaysWithJob(run) || (endedLeft-- <= history && !HasExpired(run)))];
+        var overLimit = runs.Where(run => !run.IsActive).SkipLast(history).ToList(); // the oldest ended runs
+        return runs.RemoveAll(
+            run => !run.IsActive && !StaysWithJob(run) && (overLimit.Contains(run) || HasExpired(run)));
 
         // Without a schedule, the last run is removed only together with its job.
         bool StaysWithJob(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];

@@ -4,10 +4,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Reserves capacity for a <see cref="PendingGroup"/>: a group of identical pending tasks that fit on no node. As
-/// in Kueue, a queue is a namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by
-/// preempting other queues' tasks. A task is nominated for its node, as with <c>nominatedNodeName</c>.</summary>
-internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle, QueueShares shares, NodeReservations holds)
+/// <summary>Reserves capacity for a group of identical pending tasks that fit on no node. As in Kueue, a queue is a
+/// namespace with a guaranteed amount and a fair share of the cluster, and reclaims capacity by preempting other
+/// queues' tasks. A task's nomination stores the node of its reservation, like <c>nominatedNodeName</c>.</summary>
+/// <param name="nodeReservations">reserves a node without preempting, until jobs end there (<c>IsHold</c>)</param>
+internal sealed class QueuePreemption(
+    StateSnapshot state, SchedulingCycle cycle, QueueShares shares, NodeReservations nodeReservations)
 {
     /// <summary>The wait before reclaiming. It lets short tasks finish, and slows cascading preemptions.</summary>
     public static readonly TimeSpan ReclaimDelay = TimeSpan.FromSeconds(10);
@@ -30,7 +32,8 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
     public bool Resolve(PendingGroup pending, BlockedTasks blocked)
     {
         var (taskIndex, count) = (0, blocked.Tasks.Length);
-        if (blocked.Tasks is [{ Nomination.IsHold: false }]) // an earlier scheduling run has preempted for it
+        // A task whose victims were preempted in an earlier cycle is always scheduled alone, as a group of one.
+        if (blocked.Tasks is [{ Nomination.IsHold: false }])
             return RenewNomination(pending, blocked);
         while (taskIndex < count && TryReclaim(pending, blocked, taskIndex))
             taskIndex++;
@@ -41,36 +44,36 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
         if (taskIndex < count && QueueReasonOf(pending) is { } cause)
         {
             var text = $"{cause}: {blocked.Reason}";
-            foreach (var index in blocked.Indexes.AsSpan(taskIndex))
-                cycle.Reject(index, text);
+            foreach (var indexInCycle in blocked.Indexes.AsSpan(taskIndex))
+                cycle.Reject(indexInCycle, text);
         }
         return taskIndex == count;
     }
 
     private bool TryReserveNode(PendingGroup pending, BlockedTasks blocked, int taskIndex)
     {
-        if (holds.TryReserve(pending, blocked.Tasks[taskIndex]) is not { } reservation)
+        if (nodeReservations.TryReserve(pending, blocked.Tasks[taskIndex]) is not { } reservation)
             return false;
         cycle.Nominate(blocked.Tasks[taskIndex].Id, reservation);
-        ChargeToQueue(pending, blocked.Indexes[taskIndex],
+        ChargeToQueue(pending, blocked, taskIndex,
             $"holding node {state.Node(reservation.Node)!.Description.Hostname} until enough of its jobs have ended");
         return true;
     }
 
-    /// <summary>Reserves the nominated node again. A task that no longer fits is queued in the next run.</summary>
+    /// <summary>Renews an earlier cycle's reservation. A task that no longer fits is queued next cycle.</summary>
     private bool RenewNomination(PendingGroup pending, BlockedTasks blocked)
     {
         var task = blocked.Tasks[0];
         if (cycle.Table.Find(task.Nomination!.Node.Value) is not { } node)
             return false;
-        var isEligible = (pending.Preemptor.OnlyNode ?? node) == node
-            && NodeFilters.Static.PassAll(pending.Group, node);
+        var requiredNode = pending.Preemptor.OnlyNode ?? node; // OnlyNode is set if the task is pinned to a node
+        var isEligible = requiredNode == node && NodeFilters.Static.PassAll(pending.Group, node); // constraints, etc.
         if (!isEligible || cycle.Preemptions.PlanWithoutVictims(pending.Group, node) is not { } plan)
             return false;
-        Reserve(pending, plan, task, reason: "");
+        ApplyPlan(pending, plan, task, reason: "");
         cycle.Nominate(task.Id, task.Nomination);
         _nodesWithVictims.Add(node.Index);
-        ChargeToQueue(pending, blocked.Indexes[0], task.Status.Error);
+        ChargeToQueue(pending, blocked, taskIndex: 0, task.Status.Error);
         return true;
     }
 
@@ -79,15 +82,15 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
         var task = blocked.Tasks[taskIndex];
         if (_preemptorCounts.GetValueOrDefault(pending.Queue) >= MaxPreemptorsPerQueue || IsRebalancingMove(task))
             return false;
-        // The share that the victims' queues must keep. It is 0 if the task is within its own queue's guarantee.
+        // The weighted dominant share that the victims' queues must keep; 0 if the task is within its guarantee.
         if (_planner.MinDonorShareFor(pending) is not { } minShare || !cycle.IsDue(pending.Since + ReclaimDelay))
             return false;
         if (PlanReclaim(pending, minShare) is not { } plan || (!plan.Victims.IsEmpty && AwaitsPredecessor(task)))
             return false;
         // The victim's status must not name another namespace.
         var entitlement = minShare > 0 ? "fair share" : "guarantee";
-        Reserve(pending, plan, task, $"preempted: another queue reclaimed its {entitlement}");
-        ChargeToQueue(pending, blocked.Indexes[taskIndex],
+        ApplyPlan(pending, plan, task, $"preempted: another queue reclaimed its {entitlement}");
+        ChargeToQueue(pending, blocked, taskIndex,
             $"queue {pending.Queue.Name} is reclaiming capacity: waiting for tasks "
             + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
         return true;
@@ -100,14 +103,14 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
             nodes.InsertRange(
                 0, _nodesWithVictims.Select(index => cycle.Table[index]).Where(pending.LacksOnlyResources));
         // Victims on a reserved node would also have to make room for the task that reserved it.
-        nodes.RemoveAll(holds.IsReserved);
+        nodes.RemoveAll(nodeReservations.IsReserved);
         var plan = _planner.Plan(pending, nodes, minShare);
         if (plan is null && isPartial)
             cycle.RequeueAt(cycle.Now + SearchPeriod);
         return plan;
     }
 
-    /// <summary>Whether the task replaces one that rebalancing moves. That does not justify a preemption.</summary>
+    /// <summary>Whether the task replaces one that rebalancing has yet to stop. That justifies no preemption.</summary>
     private bool IsRebalancingMove(ServiceTask task) => task.Restart is { } restart
         && state.Task(restart.Replaces) is { Eviction.IsRebalancing: true, Desired: <= TaskState.Complete };
 
@@ -120,22 +123,22 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
         if (old is not { NodeId: { } node, Eviction: null, Desired: > TaskState.Complete }
             || !old.Status.State.HoldsResources() || state.Node(node)?.IsSchedulable != true)
             return false;
-        var stopDeadline = cycle.Now - PlacedTask.Of(state, old).Overdue(state, cycle.Now);
-        return !cycle.IsDue(stopDeadline);
+        var timeLeftToStop = -PlacedTask.Of(state, old).Overdue(state, cycle.Now); // negative once it is overdue
+        return !cycle.IsDue(cycle.Now + timeLeftToStop);
     }
 
     /// <returns>the number of tasks for which capacity was reserved</returns>
-    private int PreemptByPriority(PendingGroup pending, BlockedTasks blocked, int firstIndex)
+    private int PreemptByPriority(PendingGroup pending, BlockedTasks blocked, int firstTask)
     {
-        var (taskIndex, plannedBefore) = (firstIndex, cycle.Preemptions.Planned.Count);
-        foreach (var text in cycle.Preemptions.Preempt(pending.Preemptor, blocked.Tasks[firstIndex..], blocked.Reason)
-            .TakeWhile(text => text != blocked.Reason)) // an unchanged reason means that nothing was claimed
-            ChargeToQueue(pending, blocked.Indexes[taskIndex++], text);
+        var (taskIndex, plannedBefore) = (firstTask, cycle.Preemptions.Planned.Count);
+        foreach (var text in cycle.Preemptions.Preempt(pending.Preemptor, blocked.Tasks[firstTask..], blocked.Reason)
+            .TakeWhile(text => text != blocked.Reason)) // an unchanged reason means that nothing was reserved
+            ChargeToQueue(pending, blocked, taskIndex++, text);
         RecordPreemptions(plannedBefore);
-        return taskIndex - firstIndex;
+        return taskIndex - firstTask;
     }
 
-    private void Reserve(PendingGroup pending, EvictionPlan plan, ServiceTask task, string reason)
+    private void ApplyPlan(PendingGroup pending, EvictionPlan plan, ServiceTask task, string reason)
     {
         var plannedBefore = cycle.Preemptions.Planned.Count;
         cycle.Preemptions.Apply(pending.Preemptor, plan, task, reason);
@@ -144,9 +147,9 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
     }
 
     /// <summary>Nominates each new preemptor, and subtracts the victims from their queues' usage.</summary>
-    private void RecordPreemptions(int firstIndex)
+    private void RecordPreemptions(int plannedBefore)
     {
-        foreach (var preemption in cycle.Preemptions.Planned.Skip(firstIndex))
+        foreach (var preemption in cycle.Preemptions.Planned.Skip(plannedBefore))
         {
             cycle.Nominate(preemption.For.Id, new Nomination { Node = preemption.Node.Id, At = cycle.Now });
             _nodesWithVictims.Add(cycle.Table.Find(preemption.Node.Key)!.Index);
@@ -155,11 +158,11 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
         }
     }
 
-    /// <summary>Charges the task to its queue. The task stays pending with this status.</summary>
-    private void ChargeToQueue(PendingGroup pending, int index, string status)
+    /// <summary>Counts the task in its queue's usage. The task stays pending until its capacity is free.</summary>
+    private void ChargeToQueue(PendingGroup pending, BlockedTasks blocked, int taskIndex, string pendingReason)
     {
         pending.Queue.Admit(pending.Requested, 1);
-        cycle.Reject(index, status);
+        cycle.Reject(blocked.Indexes[taskIndex], pendingReason); // Indexes maps to the cycle's list of all tasks
     }
 
     /// <summary>The reason contains no numbers, because each change of the text rewrites all pending tasks.</summary>
@@ -167,7 +170,7 @@ internal sealed class QueuePreemption(StateSnapshot state, SchedulingCycle cycle
     private string? QueueReasonOf(PendingGroup pending)
     {
         var queue = pending.Queue;
-        if (holds.Blocks(pending))
+        if (nodeReservations.Blocks(pending))
             return "capacity is held for a larger task that has waited longer";
         var isOnlyActiveQueue = shares.ActiveWeight == queue.Weight;
         if (pending.IsReplacement || pending.Requested.IsEmpty || isOnlyActiveQueue

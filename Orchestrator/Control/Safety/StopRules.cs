@@ -24,7 +24,8 @@ internal enum StopConcurrency
     /// <summary>The parallelism of the service's updates.</summary>
     Parallelism,
 
-    /// <summary>All other replicas must be ready, even if the task is still starting: this stop is no repair.</summary>
+    /// <summary>A replica stops only while all others are ready. An update may stop an unready task freely, in order to
+    /// repair it. A backup or a volume move repairs nothing, so this limit also protects starting tasks.</summary>
     OneByOne,
 }
 
@@ -50,7 +51,7 @@ internal static class StopRules
         StopCause.VolumeCopy => new(Strict, StopConcurrency.OneByOne, WaitsForRestore: true),
         // A restored replica of a database may not become ready before the others are restored.
         StopCause.Restore => new(AtLeastOne, WaitsForRestore: true),
-        StopCause.Capacity => new(AtLeastOne, WaitsForRestore: true),
+        StopCause.Capacity => new(AtLeastOne, WaitsForRestore: true), // the node has less than its tasks have reserved
         // As in Kubernetes, a priority overrides a budget only if there are no other victims.
         StopCause.Preemption => new(Preferred, WaitsForRestore: true),
 
@@ -58,15 +59,16 @@ internal static class StopRules
         StopCause.MemoryPressure => new(WaitsForRestore: true),
         // The user has named these tasks, or their slots are no longer wanted.
         StopCause.Deletion or StopCause.ScaleDown or StopCause.Removal => new(WaitsForRestore: true),
-        StopCause.Duplicate => new(WaitsForRestore: true),
+        StopCause.Duplicate => new(WaitsForRestore: true), // another task fills the slot
 
         // Delaying these stops would not preserve availability.
-        StopCause.NodeLost or StopCause.RunEnded or StopCause.OwnerStopped or StopCause.VolumeCutover => new(),
+        StopCause.NodeLost or StopCause.RunEnded or StopCause.VolumeCutover => new(),
+        StopCause.OwnerStopped => new(), // the task whose network or volumes this task shares has stopped
         // The task uses an outdated copy of its volume, so any further write would be lost.
         StopCause.OutdatedCopy => new(),
         StopCause.ForcedDrain => new(),
 
         StopCause.Exited => new(IsFailure: true),
-        StopCause.HostEvent or StopCause.Unknown => new(),
+        StopCause.HostEvent or StopCause.Unknown => new(), // a reboot, for example, is not a failure of the task
     };
 }

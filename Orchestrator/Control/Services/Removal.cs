@@ -5,7 +5,8 @@ namespace Orchestrator.Control.Services;
 /// <summary>Cleans up a removed service: stops its tasks, then deletes them, its revisions and webhooks.</summary>
 internal static class Removal
 {
-    /// <summary>Tasks stop after those of dependent services, whose end raises no event here and is polled.</summary>
+    /// <summary>A service's tasks stop only after the tasks of the services that depend on it. The removed service is
+    /// not reconciled when another service's task ends, so it polls at this interval.</summary>
     private static readonly TimeSpan DependentsPoll = TimeSpan.FromMilliseconds(250);
 
     public static Decision Decide(TaskPlan plan, ServiceId service)
@@ -20,20 +21,17 @@ internal static class Removal
         var decision = plan.ToDecision();
         if (awaitsDependents)
             return decision;
-        // The wait for dependents is over: clear its marker on the last revision while the tasks stop.
-        if (!plan.Tasks.IsEmpty)
-            return lastRevision?.DeferredStop is null
-                ? decision
-                : decision
-                    with { Changes = decision.Changes.Add(Change.Update(lastRevision with { DeferredStop = null })) };
-        return decision with
+        if (plan.Tasks.IsEmpty)
         {
-            Changes =
-            [
-                .. decision.Changes,
-                .. Revisions.Delete(plan.State, [.. plan.State.RevisionsOf(service)]),
-                .. plan.State.DeployWebhooks.Values.Where(webhook => webhook.ServiceId == service).Select(Change.Delete),
-            ],
-        };
+            var revisionDeletions = Revisions.Delete(plan.State, [.. plan.State.RevisionsOf(service)]);
+            var webhookDeletions = plan.State.DeployWebhooks.Values
+                .Where(webhook => webhook.ServiceId == service).Select(Change.Delete);
+            return decision with { Changes = [.. decision.Changes, .. revisionDeletions, .. webhookDeletions] };
+        }
+        if (lastRevision?.DeferredStop is null)
+            return decision;
+        // RemovalOrder set DeferredStop to keep the tasks running for the dependents. That wait is now over.
+        var endOfWait = Change.Update(lastRevision with { DeferredStop = null });
+        return decision with { Changes = decision.Changes.Add(endOfWait) };
     }
 }

@@ -71,17 +71,17 @@ public static class OneShots
     {
         var oneShots = new StackObjects(before, stack).Services.Where(service => IsOneShot(before, service)).ToList();
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
-        var running = tasks.FindAll(task => MayRun(before, task));
+        var runnable = tasks.FindAll(task => IsRunnable(before, task));
         // Fails the transaction if the leader starts one of the idle tasks before the deployment is committed.
-        foreach (var idle in tasks.Where(IsUnfinished).Except(running))
+        foreach (var idle in tasks.Where(IsUnfinished).Except(runnable))
             yield return Change.Precondition(idle);
-        if (running.Count == 0)
+        if (runnable.Count == 0)
             yield break;
         var migrations = oneShots.Where(item => IsMigration(before, item)).Select(item => item.Id).ToHashSet();
         foreach (var service in new StackObjects(after, stack).Services)
         {
             var old = before.Service(service.Id);
-            var awaited = running.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
+            var awaited = runnable.FindAll(task => task.ServiceId == service.Id || migrations.Contains(task.ServiceId));
             if (awaited.Count > 0 && (old is null ? IsOneShot(after, service) : ReplacesTasks(old, service)))
                 yield return Change.Update(service with
                 {
@@ -98,16 +98,16 @@ public static class OneShots
             || StateStore.After(state, new() { Changes = changes }, out _) is not { } after)
             return changes;
         foreach (var change in WaitForRunning(state.In(old.Namespace), after.In(old.Namespace), stack))
-            changes = change.Kind == ChangeKind.Precondition ? changes.Add(change) : ReplaceServiceChange(changes, change);
+            changes = change.Kind == ChangeKind.Precondition ? changes.Add(change) : ReplaceService(changes, change);
         return changes;
     }
 
-    private static ImmutableArray<Change> ReplaceServiceChange(ImmutableArray<Change> changes, Change update) =>
+    private static ImmutableArray<Change> ReplaceService(ImmutableArray<Change> changes, Change update) =>
         ImmutableArray.CreateRange(changes, change =>
             change.Key == update.Key && change.Value is Service ? change with { Value = update.Value } : change);
 
-    /// <summary>Finds the specs that depend on the service, in the store's secondary index. If the service runs to
-    /// completion, old revisions count too: a rollback can drop the dependency on an unfinished migration.</summary>
+    /// <summary>The specs that depend on the service. If the service runs to completion, old revisions count too,
+    /// because a rollback can drop the dependency on an unfinished migration.</summary>
     private static IEnumerable<ServiceSpec> DependentsOf(StateSnapshot state, Service service) => state.IndexEntries
         .StartingWith(IndexKey.OnDependency(service.Namespace, service.Spec.Name))
         .Select(indexed => state.Services.GetValueOrDefault(indexed.Value)?.Spec
@@ -130,11 +130,12 @@ public static class OneShots
         return job with { Runs = [.. job.Runs.Select(run => active.Find(item => item.Number == run.Number) ?? run)] };
     }
 
-    /// <summary>A task that reports an error before starting, such as a failed pull, does not count.</summary>
-    private static bool IsRunning(StateSnapshot state, ServiceTask task) => MayRun(state, task)
+    /// <summary>A task does not count if it has no node, or has an error before starting, as from a pull.</summary>
+    private static bool IsRunning(StateSnapshot state, ServiceTask task) => IsRunnable(state, task)
         && task.NodeId is not null && (task.Status.State >= TaskState.Starting || task.Status.Error.Length == 0);
 
-    private static bool MayRun(StateSnapshot state, ServiceTask task) =>
+    /// <summary>Whether the task runs, or may start without further permission from the managers.</summary>
+    private static bool IsRunnable(StateSnapshot state, ServiceTask task) =>
         task.MayStart && IsUnfinished(task) && !NodeEviction.IsNodeLost(state, task);
 
     private static bool IsUnfinished(ServiceTask task) =>

@@ -6,10 +6,8 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Control.Store;
 
 /// <summary>The whole state at one log index. Immutable, and safe to read from any thread without locks.</summary>
-/// <remarks>
-/// <see cref="In"/> gives the view of one namespace, whose tables, lookups and task lists omit all other namespaces.
-/// Node usage, events and the secondary index (<see cref="IndexEntries"/>) are the same in every view.
-/// </remarks>
+/// <remarks><see cref="In"/> gives the view of one namespace, whose tables, lookups and task lists omit all other
+/// namespaces. Node allocations, events and <see cref="IndexEntries"/> are the same in every view.</remarks>
 public sealed class StateSnapshot
 {
     private static readonly ImmutableArray<object> EmptyTables =
@@ -28,10 +26,8 @@ public sealed class StateSnapshot
 
     public ulong Index { get; internal init; }
 
-    /// <summary>
-    /// The highest format version of any applied log entry; managers that support only lower ones cannot continue.
-    /// Changes that need a higher version are proposed only after it has risen; see <see cref="Formats"/>.
-    /// </summary>
+    /// <summary>The state's schema version: the highest of any applied log entry. Managers must support it to run.
+    /// Changes that need a higher version are proposed only after it has risen; see <see cref="Formats"/>.</summary>
     public int Format { get; internal init; } = Formats.Lowest;
 
     /// <summary>The <see cref="SortedMap{T}"/> of each kind, indexed by table number.</summary>
@@ -44,13 +40,13 @@ public sealed class StateSnapshot
 
     public SortedMap<Service> Services => Visible((SortedMap<Service>)Tables[(int)Table.Services]);
 
-    /// <summary>By <see cref="ServiceRevision.KeyOf"/>.</summary>
     public SortedMap<ServiceRevision> Revisions => Visible((SortedMap<ServiceRevision>)Tables[(int)Table.Revisions]);
 
     public TaskMap Tasks => Visible((TaskMap)Tables[(int)Table.Tasks]);
 
     public SortedMap<SwarmNetwork> Networks => Visible((SortedMap<SwarmNetwork>)Tables[(int)Table.Networks]);
 
+    /// <summary>The network attachments of standalone containers.</summary>
     public SortedMap<AttachedContainer> Containers =>
         Visible((SortedMap<AttachedContainer>)Tables[(int)Table.Containers]);
 
@@ -60,24 +56,25 @@ public sealed class StateSnapshot
 
     public SortedMap<WebUiToken> WebUiTokens => (SortedMap<WebUiToken>)Tables[(int)Table.PageTokens];
 
-    /// <summary>Event webhooks.</summary>
     public SortedMap<EventWebhook> EventWebhooks => (SortedMap<EventWebhook>)Tables[(int)Table.Hooks];
 
-    public SortedMap<DeployWebhook> DeployWebhooks => Visible((SortedMap<DeployWebhook>)Tables[(int)Table.ServiceHooks]);
+    public SortedMap<DeployWebhook> DeployWebhooks =>
+        Visible((SortedMap<DeployWebhook>)Tables[(int)Table.ServiceHooks]);
 
-    /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
+    /// <summary>One row for each node-local copy, by <see cref="Volume.Key"/>, which starts with the name.</summary>
     public SortedMap<Volume> Volumes => Visible((SortedMap<Volume>)Tables[(int)Table.Volumes]);
 
     /// <summary>The nodes on which each service's tasks ran last, by qualified service name.</summary>
     public SortedMap<PlacementRecord> Placements => (SortedMap<PlacementRecord>)Tables[(int)Table.Placements];
 
+    /// <summary>Containers that <c>docker run</c> placed through a manager.</summary>
     public SortedMap<StandaloneContainer> Standalones =>
         (SortedMap<StandaloneContainer>)Tables[(int)Table.Standalones];
 
     /// <summary>Volumes that were created without a node and are not mounted yet, by name.</summary>
     public SortedMap<UnplacedVolume> UnplacedVolumes => (SortedMap<UnplacedVolume>)Tables[(int)Table.UnplacedVolumes];
 
-    /// <summary>The secondary index: maps each address, port or other <see cref="IndexKey"/> to its owner's key.</summary>
+    /// <summary>A secondary index from each <see cref="IndexKey"/>, such as a port, to its owner's key.</summary>
     public SortedMap<string> IndexEntries { get; internal init; } = SortedMap<string>.Empty;
 
     public EventLog Events { get; internal set; } = EventLog.Empty;
@@ -91,10 +88,8 @@ public sealed class StateSnapshot
 
     public SortedMap<SortedMap<Volume>> VolumesByNode { get; init; } = SortedMap<SortedMap<Volume>>.Empty;
 
-    /// <summary>Tasks that wait for the scheduler, by <see cref="UnscheduledKey"/>.</summary>
     internal TaskMap Unscheduled { get; init; } = TaskMap.Empty;
 
-    /// <summary>By task ID; see <see cref="DependentTasksOf"/>.</summary>
     public SortedMap<TaskMap> DependentTasks { get; internal init; } = SortedMap<TaskMap>.Empty;
 
     internal SortedMap<NodeAllocation> Allocated { get; init; } = SortedMap<NodeAllocation>.Empty;
@@ -223,7 +218,7 @@ public sealed class StateSnapshot
     /// <summary>Tasks of the service that failed on a node or were rejected there, as long as they are kept.</summary>
     public TaskMap FailuresOf(ServiceId service) => ObjectsOf(service).Failed;
 
-    /// <summary>By node ID. Nodes without any usage are omitted.</summary>
+    /// <summary>The total reservations by node ID. Nodes without any are omitted.</summary>
     public SortedMap<NodeAllocation> AllocatedByNode => Allocated;
 
     public NodeAllocation AllocatedOn(NodeId node) => Allocated.GetValueOrDefault(node.Value, NodeAllocation.None);

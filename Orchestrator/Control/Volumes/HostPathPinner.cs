@@ -6,22 +6,25 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Pins the services of one deployment to the nodes that have the files of their relative bind mounts, like a
-/// required node affinity. Services that share data form a group. A service keeps its stored pin if possible. Otherwise
-/// it gets the first eligible node with its own or its group's data, or else a newly chosen node. A pin is unconfirmed
-/// until a task has run on the node or a user has chosen the node. Pure; use one instance per decision.</summary>
+/// required node affinity. Services that share paths, volumes or a network stack form a group. A member without paths
+/// is pinned only so that it starts on its group's node. For each service, the first matching rule applies:
+/// 1. It keeps its stored pin, if that pin is still valid.
+/// 2. It stays unpinned, if it has already run without a pin.
+/// 3. It gets the first eligible node that has its own data or its group's, or else a newly chosen node.
+/// A pin is unconfirmed until a task runs there or a user picks the node. Pure; one instance per decision.</summary>
 /// <param name="state">the view of the stack's namespace</param>
 /// <param name="origin">the node that has the Compose project's folder, or is most likely to have it</param>
 /// <param name="isLocal">the client runs on that node, so the folder is known to be there</param>
 public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
 {
-    private const int MaxAlternatives = 20;
-    private const int MaxEarlierPaths = 50;
+    private const int MaxAlternatives = 20; // the nodes to try next if a path is missing on the chosen one
+    private const int MaxFormerPaths = 50; // a pin keeps paths that are no longer mounted, for rollbacks
 
-    private readonly SortedDictionary<string, PlacementRecord> _records = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, PlacementRecord> _newRecords = new(StringComparer.Ordinal);
 
     public List<string> Warnings { get; } = [];
 
-    public IEnumerable<PlacementRecord> Records => _records.Values;
+    public IEnumerable<PlacementRecord> Records => _newRecords.Values;
 
     /// <summary>Copies an existing pin to a new service that mounts the pinned path by its absolute name.</summary>
     public static IEnumerable<Change> Inherit(StateSnapshot state, ServiceSpec spec, DateTimeOffset now)
@@ -41,7 +44,10 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     public IEnumerable<Change> PinPaths(IReadOnlyList<ServicePaths> services)
     {
         var withoutFailover = services.Where(service => !service.AllowsFailover).ToList();
-        WarnOfUnpinnable(withoutFailover.Where(service => service.NeedsSeveralNodes && !service.Paths.IsEmpty));
+        var unpinnable = withoutFailover.Where(service => service.NeedsSeveralNodes && !service.Paths.IsEmpty);
+        foreach (var service in unpinnable.Where(item => state.Nodes.Count > 1 && IsNew(item)))
+            Warnings.Add($"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
+                + "each node needs its own copy. For a file, use a config instead");
         foreach (var group in ServicePaths.Groups(withoutFailover.Where(service => !service.NeedsSeveralNodes)))
         {
             var unpinned = group.Where(service => !TryKeepPin(service) && !StaysUnpinned(service)).ToList();
@@ -50,14 +56,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
                 .ThenBy(item => EligibleNodesOriginFirst([item]).Count))
                 ChoosePin(service, group);
         }
-        return PlacementRecords.Changes(state, _records.Values, now);
-    }
-
-    private void WarnOfUnpinnable(IEnumerable<ServicePaths> services)
-    {
-        foreach (var service in services.Where(item => state.Nodes.Count > 1 && IsNew(item)))
-            Warnings.Add($"{service.Spec.Name} runs on several nodes, so {service.Paths[0].Source} is bound to none: "
-                + "each node needs its own copy. For a file, use a config instead");
+        return PlacementRecords.Changes(state, _newRecords.Values, now);
     }
 
     private bool IsNew(ServicePaths service) => state.ServiceNamed(service.Spec.Name) is null;
@@ -66,20 +65,20 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
     private static bool MayRunOn(HostPathPin pin, ServicePaths service, StateSnapshot state) =>
         state.Node(pin.NodeId) is not { } node || NodeEligibility.Allows(node, service.Spec);
 
-    /// <returns>false if the service is not pinned yet</returns>
     private bool TryKeepPin(ServicePaths service)
     {
         if (service.Paths.IsEmpty || HostPathPins.StoredFor(state, service.Spec) is not { Paths.IsEmpty: false } pin)
             return false;
         var exists = !IsNew(service);
+        // A path's Name is relative to the project folder, so it also matches in another checkout.
         var hasSamePath = pin.Paths.Any(old => service.Overlaps(old) || service.Paths.Any(p => p.Name == old.Name));
         // A confirmed pin also applies to a recreated service with the same paths. An unconfirmed pin is kept only if
         // the service exists and its spec still allows the node.
         var isKept = pin.IsConfirmed ? exists || hasSamePath : exists && MayRunOn(pin, service, state);
         if (!isKept)
             return false;
-        var earlier = pin.Paths.ExceptBy(service.Paths.Select(path => path.Source), path => path.Source);
-        RecordPin(service, pin with { Paths = [.. service.Paths, .. earlier.Take(MaxEarlierPaths)] });
+        var formerPaths = pin.Paths.ExceptBy(service.Paths.Select(path => path.Source), path => path.Source);
+        RecordPin(service, pin with { Paths = [.. service.Paths, .. formerPaths.Take(MaxFormerPaths)] });
         return true;
     }
 
@@ -91,7 +90,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (state.ServiceNamed(service.Spec.Name)?.Spec is not { } stored)
             return false;
         if (service.Paths.IsEmpty)
-            return true;
+            return true; // a pin without paths only affects the first start
         var wasUnpinned = !ServiceOptions.VolumeFailover.Of(stored) && HostPathPins.Of(state, stored) is null;
         return wasUnpinned && BindsSameSourcesOrTargets(stored, service);
     }
@@ -110,34 +109,33 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         // A service that no longer mounts any path keeps its confirmed pin, in case it mounts the paths again.
         if (service.Paths.IsEmpty && HostPathPins.StoredFor(state, service.Spec) is { IsConfirmed: true })
             return;
-        var originPin = PinTo(origin) with { Paths = service.Paths };
-        // Services that share written data with this one come before those that only read the same paths.
-        var samePathRecords = RecordsWithSamePaths(service)
-            .OrderBy(record => !HostPathPins.ShareData(originPin, record.Pin!)).ToList();
-        var withOwnData = NodesWithDataOf(service).Select(PinTo);
-        var withSamePaths = samePathRecords.Select(record => record.Pin!);
-        var ofGroup = group.Select(other => _records.GetValueOrDefault(other.Key)?.Pin).OfType<HostPathPin>();
-        var withGroupData = group.SelectMany(NodesWithDataOf).Select(PinTo);
-        var candidates = withOwnData.Concat(withSamePaths).Concat(ofGroup).Concat(withGroupData); // best first
+        var ownPaths = PinTo(origin) with { Paths = service.Paths }; // ShareData compares only paths, not nodes
+        var peers = RecordsWithSamePaths(service).ToLookup(peer => HostPathPins.ShareData(ownPaths, peer.Pin!));
+        var (peersSharingWrites, readOnlyPeers) = (peers[true].ToList(), peers[false]);
+        var ownDataPins = RecordedDataNodesOf(service).Select(PinTo);
+        var peerPins = peersSharingWrites.Concat(readOnlyPeers).Select(peer => peer.Pin!);
+        var groupPins = group.Select(member => _newRecords.GetValueOrDefault(member.Key)?.Pin).OfType<HostPathPin>();
+        var groupDataPins = group.SelectMany(RecordedDataNodesOf).Select(PinTo);
+        var candidates = ownDataPins.Concat(peerPins).Concat(groupPins).Concat(groupDataPins); // best first
         var pin = candidates.FirstOrDefault(item => MayRunOn(item, service, state)) ?? NewPin(service, group);
         RecordPin(service, pin with { Paths = service.Paths });
         if (!service.Paths.IsEmpty)
-            AddWarnings(service, pin, samePathRecords.FindAll(other => HostPathPins.ShareData(originPin, other.Pin!)));
+            AddWarnings(service, pin, peersSharingWrites);
     }
 
-    /// <summary>This deployment's records override stored ones. Skips removed services' unconfirmed pins.</summary>
+    /// <summary>The other services that pin overlapping paths. Skips removed services' unconfirmed pins.</summary>
     private IEnumerable<PlacementRecord> RecordsWithSamePaths(ServicePaths service)
     {
         var stored = HostPathPins.RecordsIn(state, service.Spec.Namespace)
             .Where(record => record.Pin!.IsConfirmed || state.ServiceNamed(record.DisplayName) is not null);
-        return _records.Values.UnionBy(stored, record => record.Key)
+        return _newRecords.Values.UnionBy(stored, record => record.Key) // this deployment's records win
             .Where(record => record.Key != service.Key && record.Pin!.Paths.Any(service.Overlaps));
     }
 
-    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> sharingData)
+    private void AddWarnings(ServicePaths service, HostPathPin pin, List<PlacementRecord> peersSharingWrites)
     {
         var (name, source) = (service.Spec.Name, service.Paths[0].Source);
-        if (sharingData.Find(record => record.Pin!.NodeId != pin.NodeId) is { } peer)
+        if (peersSharingWrites.Find(record => record.Pin!.NodeId != pin.NodeId) is { } peer)
             Warnings.Add($"{name} and {peer.DisplayName} mount the same path, but constraints or volumes keep them on "
                 + $"nodes {pin.Hostname} and {peer.Pin!.Hostname}: they will not see each other's files");
         foreach (var nodes in service.NodesWithContent.Where(nodes => !nodes.Contains(pin.Hostname)))
@@ -157,7 +155,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         if (nodes.Count == 0)
             return PinTo(origin);
         // Relative paths are expected on the origin node. If all paths are absolute (their Name is empty), prefer the
-        // nodes where they have content, then the nodes with the fewest tasks.
+        // nodes where a disk search found files at them, then the nodes with the fewest tasks.
         if (group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
             nodes = [.. nodes.Where(node => node.IsSchedulable).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
         else if (isLocal && nodes[0].Id == origin.Id)
@@ -177,7 +175,7 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
             .OrderBy(node => node.Id != origin.Id),
     ];
 
-    private IEnumerable<Node> NodesWithDataOf(ServicePaths service) => service.LocalVolumeNames
+    private IEnumerable<Node> RecordedDataNodesOf(ServicePaths service) => service.LocalVolumeNames
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(pair => pair.Value.IsBound)
         .Select(pair => state.Node(pair.Value.NodeId)).OfType<Node>().Concat(UnpinnedDataNodesOf(service.Spec));
 
@@ -187,12 +185,12 @@ public sealed class HostPathPinner(StateSnapshot state, Node origin, bool isLoca
         var writes = HostPathPins.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
             .Any(path => path.IsWritable && MountSources.MayContainData(path.Source));
         return writes && PlacementRecords.RecordOf(state, spec, now) is { Pin: not { IsConfirmed: true } } record
-            ? record.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>()
+            ? record.Nodes.Distinct().Select(id => state.Node(new NodeId(id))).OfType<Node>() // where they last ran
             : [];
     }
 
     private static HostPathPin PinTo(Node node) => new() { NodeId = node.Id, Hostname = node.Description.Hostname };
 
     private void RecordPin(ServicePaths service, HostPathPin pin) =>
-        _records[service.Key] = PlacementRecords.RecordOf(state, service.Spec, now) with { Pin = pin };
+        _newRecords[service.Key] = PlacementRecords.RecordOf(state, service.Spec, now) with { Pin = pin };
 }

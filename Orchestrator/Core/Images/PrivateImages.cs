@@ -2,10 +2,8 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// The names of images that belong to one namespace: <c>swarmnet-ns_blue_shop__web:2</c>. They have no slash, so they
-/// resolve to Docker Hub's official images, where third parties cannot register them.
-/// </summary>
+/// <summary>Names the images that are private to one namespace: <c>swarmnet-ns_blue_shop__web:2</c>. The names have no
+/// slash, so they resolve to Docker Hub's official images, where third parties cannot register them.</summary>
 public static class PrivateImages
 {
     /// <param name="ns">the namespace's name as users see it, also for the default namespace</param>
@@ -14,10 +12,11 @@ public static class PrivateImages
     public static string NameOf(string ns, string image)
     {
         var names = ImageName.NamesOf(image);
+        var (repository, repositoryAndTag) = (names[0], names[^1]);
         if (OwnerOf(image) == ns)
-            return names[^1];
-        var flat = names[0].Replace("/", "__", StringComparison.Ordinal).Replace(':', '-').ToLowerInvariant();
-        return EngineNames.Of(ns, flat) + names[^1][names[0].Length..];
+            return repositoryAndTag;
+        var flat = repository.Replace("/", "__", StringComparison.Ordinal).Replace(':', '-').ToLowerInvariant();
+        return EngineNames.Of(ns, flat) + repositoryAndTag[repository.Length..];
     }
 
     /// <returns>the name of the namespace as users see it; null if the image belongs to none</returns>

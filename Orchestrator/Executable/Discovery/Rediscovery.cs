@@ -6,10 +6,8 @@ using Orchestrator.NodeAgent.Discovery;
 
 namespace Orchestrator.Executable.Discovery;
 
-/// <summary>
-/// Finds the managers for a node without a session. A manager also passes the other managers to its Raft transport,
-/// so a group whose addresses all changed can elect a leader, which then commits the new addresses.
-/// </summary>
+/// <summary>Finds the managers for a node without a session. A manager also passes the addresses to its Raft transport,
+/// so a group whose addresses all changed can elect a leader, which then commits the new addresses.</summary>
 internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search, TimeProvider time, ILogger logger)
 {
     private readonly ManagerProbe _probe = new(time);
@@ -17,9 +15,10 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
     private string _leader = "";
 
     /// <returns>the problem; null if a leader is known</returns>
-    public Task<string?> TryAsync(CancellationToken ct) => search.RunAsync(TryAsync, ct);
+    public Task<string?> TryAsync(CancellationToken ct) => search.RunAsync(TryAddressAsync, ct);
 
-    private async Task<SearchFailure?> TryAsync(string address, CancellationToken ct)
+    /// <returns>the failure, with the last stage that the attempt reached; null if it found the leader</returns>
+    private async Task<SearchFailure?> TryAddressAsync(string address, CancellationToken ct)
     {
         PeerIdentity peer;
         try
@@ -28,7 +27,7 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
         }
         catch (PeerException e)
         {
-            // The node may have missed a CA rotation. It accepts a new CA only if a CA that it trusts has signed it.
+            // Fetch any CA rotation that the node has missed. It accepts a new CA only if a trusted CA has signed it.
             if (e.Problem == PeerProblem.WrongCluster)
                 await node.Agent.TryCatchUpAsync(address, ct);
             return ManagerProbe.FailureOf(e);
@@ -36,7 +35,8 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
         if (node.Manager?.Replica is { Node.Status.Membership.Members: { IsEmpty: false } members } replica)
         {
             var known = members.Where(member => member.Node == peer.NodeId.Value).ToArray();
-            // A restored backup has the same CA. Its leader would demote this manager, which would erase its log.
+            // A cluster restored from a backup has the same CA but another Raft group, and counts as a foreign cluster.
+            // That cluster's leader would demote this manager, and a demotion erases this manager's Raft log.
             if (known.Length == 0)
                 return new SearchFailure(SearchStage.OtherCa, $"the manager at {address} is not in this manager's Raft "
                     + "group. If it has replaced that group, run swarmnet leave --force here and join again");

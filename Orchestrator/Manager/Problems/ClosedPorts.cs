@@ -10,18 +10,19 @@ internal sealed record ClosedPorts(Node Node, string Reason)
     {
         if (service.IngressPorts.IsEmpty)
             yield break;
-        string[] ports = [.. service.IngressPorts.Select(
+        // A node reports a port that another process holds as "tcp/80 nginx (812)".
+        string[] prefixes = [.. service.IngressPorts.Select(
             port => $"{RejectionDetails.ProtocolOf(port.Protocol)}/{port.Published} ")];
         foreach (var node in state.Nodes.Values.Where(node => node.IsReady))
             if (ProblemOf(node) is { } problem)
                 yield return new ClosedPorts(node, problem);
             else
                 foreach (var conflict in node.Description.Networking!.PortConflicts)
-                    if (ports.Any(port => conflict.StartsWith(port, StringComparison.Ordinal)))
+                    if (prefixes.Any(prefix => conflict.StartsWith(prefix, StringComparison.Ordinal)))
                         yield return new ClosedPorts(node, conflict);
     }
 
-    /// <summary>Why the node has no overlay networking; null if it works.</summary>
+    /// <summary>Why the node has no overlay networking, as the scheduler would explain it; null if it works.</summary>
     public static string? ProblemOf(Node node) =>
         node.Description.Networking is { Error: "" } ? null : NetworkRejections.Node(node).Problem;
 }

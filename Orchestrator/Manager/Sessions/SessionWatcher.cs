@@ -20,9 +20,9 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private readonly SessionPlugins _plugins = new();
     private readonly SessionVolumes _volumes = new(session.Node);
     private NodeDescription _description = new();
-    private SessionFiles _files = new([]);
+    private SessionFiles _secretsAndConfigs = new([]);
     private AssignmentView _view = AssignmentView.Empty;
-    private ulong _setNumber;
+    private ulong _lastSequenceNumber;
 
     /// <summary>The inputs of the last node update, to skip a repeat. The node is the one before the update.</summary>
     private (Node? Stored, NodeDescription? Description, int Format) _lastWrite;
@@ -39,7 +39,7 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     public void OnHello(AgentHello hello)
     {
         if (!HasHello)
-            _files = new SessionFiles(hello.Files);
+            _secretsAndConfigs = new SessionFiles(hello.Files);
         if (hello.Tls is { } tls && RecordSerializer.Serialize(tls).Length > MaxTlsBytes)
             throw new InvalidDataException($"the node's certificate fingerprints have more than {MaxTlsBytes} bytes");
         session.Hello = hello;
@@ -65,38 +65,37 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
             return;
         }
         await WaitForHelloAsync(ct);
-        await using var secrets = new SessionSecrets(session.Node, context.Secrets, session.Wake);
+        await using var driverSecrets = new SessionSecrets(session.Node, context.Secrets, session.Wake);
         while (!await context.IsRemovedAsync(session.Node, ct))
         {
             await WriteNodeAsync(ct);
             await SendSettingsAsync(ct);
-            await SendStateAsync(context.Table, secrets, ct);
+            await SendStateAsync(context.Table, driverSecrets, ct);
             await using var renewal = _tokens.WakeAtRenewal(context.Dispatch.Time, session.Wake);
             await session.WaitForWakeAsync(ct);
         }
         await SendRemovedAsync(ct);
     }
 
-    /// <summary>Sends routes, files and tokens before the tasks that need them. This is a separate method so that an
-    /// idle session holds no reference to an old state snapshot.</summary>
+    /// <summary>Sends routes, secrets, configs and tokens before the tasks that need them. This is a separate method so
+    /// that an idle session holds no reference to an old state snapshot.</summary>
     /// <param name="table">routes and the snapshot that they came from, so that tasks and networks agree</param>
-    private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
+    private async Task SendStateAsync(RouteTable table, SessionSecrets driverSecrets, CancellationToken ct)
     {
         var state = table.State;
         // A table in which the node is still down has no routes to its tasks. The next table follows shortly.
         if (state.Node(session.Node) is { IsDown: true })
             return;
         await SendNetworksAsync(table, ct);
-        // Version 0.1 cannot parse this message, and gets no task that needs files.
+        // Version 0.1 cannot parse this message, and gets no task that needs secrets or configs.
         if (Supports(AgentCapabilities.TaskFiles))
-            foreach (var files in _files.Next(state, session.Node, Supports(AgentCapabilities.SecretDrivers)))
-                await SendAsync(files, ct);
-        // The Teams ability includes namespaces and service account tokens.
+            foreach (var set in _secretsAndConfigs.Next(state, session.Node, Supports(AgentCapabilities.SecretDrivers)))
+                await SendAsync(set, ct);
         if (Supports(AgentCapabilities.MultiTenancy) && _tokens.Next(state, context.Dispatch.Now) is { } tokens)
             await SendAsync(tokens, ct);
         await SendAssignmentsAsync(state, ct);
         if (Supports(AgentCapabilities.SecretDrivers))
-            foreach (var provided in secrets.Next(state))
+            foreach (var provided in driverSecrets.Next(state))
                 await SendAsync(provided, ct);
         if (_volumes.Next(state, Description) is { } volumes)
             await SendAsync(volumes, ct);
@@ -117,20 +116,20 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         }
     }
 
-    // A node with a session and heartbeats is ready, even if it was marked suspect or down before.
+    // A node with a session and heartbeats is ready, even if it was marked Unknown or Down before.
     private async Task WriteNodeAsync(CancellationToken ct)
     {
         var (state, description) = (context.State, Description);
         var stored = state.Node(session.Node);
         // A node's number identifies it in overlay networks. Numbers are allocated one node at a time.
         var needsNumber = stored is { Number: 0 } && description.Networking is not null
-            && state.Format >= Formats.Networks;
+            && state.Format >= Formats.Networks; // the schema version that added overlay networks
         // Most wake-ups do not concern the stored node.
         var isUnchanged = ReferenceEquals(stored, _lastWrite.Stored)
             && ReferenceEquals(description, _lastWrite.Description) && state.Format == _lastWrite.Format;
         if (!needsNumber && isUnchanged)
             return;
-        // A node that has missed its heartbeats stays suspect, although its session is open.
+        // A node that has missed its heartbeats stays Unknown, although its session is open.
         if (stored is { Status.State: NodeState.Unknown } && context.IsOverdue(session.Node))
             return;
         await (needsNumber
@@ -141,7 +140,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
         Node? MarkConnected(Node node)
         {
             var next = NodeChanges.Connected(node, description, AddressOf(node), context.Dispatch.Now, context.State);
-            var tls = state.Format >= Formats.Teams ? session.Hello?.Tls : null; // the format that added CA rotation
+            var supportsCaRotation = state.Format >= Formats.Teams;
+            var tls = supportsCaRotation ? session.Hello?.Tls : null;
             var isSame = tls is null || node.Tls is null ? tls == node.Tls : Canonical.Same(tls, node.Tls);
             return isSame ? next : (next ?? node) with { Tls = tls };
         }
@@ -169,8 +169,8 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     {
         if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)
             return;
-        if (session.Networks.Next(table, self, Supports(AgentCapabilities.Gateway)) is { } set)
-            await SendAsync(set, ct);
+        if (session.Networks.Next(table, self, Supports(AgentCapabilities.Gateway)) is { } update)
+            await SendAsync(update, ct);
         else
             context.DelayedStops.Acknowledge(session.Node, session.Networks.AppliedVersion);
     }
@@ -178,13 +178,14 @@ internal sealed class SessionWatcher(NodeSession session, SessionsContext contex
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
         var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.DelayedStops.IsDelayed, lacksNamespaces: !Supports(AgentCapabilities.MultiTenancy),
-            lacksPods: !Supports(AgentCapabilities.Pods), lacksDrivers: !Supports(AgentCapabilities.SecretDrivers));
+            _view, state, session.Node, context.DelayedStops.IsDelayed,
+            lacksNamespaces: !Supports(AgentCapabilities.MultiTenancy), lacksPods: !Supports(AgentCapabilities.Pods),
+            lacksDrivers: !Supports(AgentCapabilities.SecretDrivers));
         _view = delta.Next;
-        if (delta.ToSet(_setNumber) is not { } set)
+        if (delta.ToSet(_lastSequenceNumber) is not { } message)
             return;
-        await SendAsync(set, ct);
-        _setNumber = set.Number;
+        await SendAsync(message, ct);
+        _lastSequenceNumber = message.Number;
     }
 
     private async Task SendRemovedAsync(CancellationToken ct)

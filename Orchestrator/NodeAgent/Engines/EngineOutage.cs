@@ -19,23 +19,23 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now, bool hasLiveSidecar = false)
     {
         var status = task.Status;
-        var mayHaveProcess = !isDead && (task.ContainerId.Length > 0 || status.State > TaskState.Ready);
-        if (status.State.IsTerminal() || mayHaveProcess)
+        var mayHaveContainer = task.ContainerId.Length > 0 || status.State > TaskState.Ready; // Starting or later
+        if (status.State.IsTerminal() || (mayHaveContainer && !isDead))
             return null;
-        // An error takes the task out of the load balancer at once.
+        // An error takes the task out of the load balancer at once. Older managers recognize this error by its text.
         if (Duration < Grace || hasLiveSidecar)
             return status.IsServing ? status.WithError(LegacyMessages.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
-        var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
+        var isStartInFlight = !hasRun && !IsStopped && status.State == TaskState.Starting;
         // A hung engine may still start the task after it was replaced, which is unsafe if it must never run twice.
-        if (mayStillStart && MustNotRunTwice(task.Assignment))
+        if (isStartInFlight && MustNotRunTwice(task.Assignment))
             return null;
         return FinalStatusOf(task, hasRun, now);
     }
 
     private static TaskStatus FinalStatusOf(TaskRecord task, bool hasRun, DateTimeOffset now)
     {
-        var ended = TerminalStatus.OnShutdown(null, now) with
+        var shutdown = TerminalStatus.OnShutdown(container: null, now) with
         {
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,
             Containers =
@@ -45,20 +45,20 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
                     : container),
             ],
         };
-        if (task.Pod?.FinalStatus is { } savedFinalStatus)
+        if (task.Pod?.FinalStatus is { } savedFinalStatus) // decided when the pod's containers began to stop
             return savedFinalStatus with
             {
-                Timestamp = now, Container = savedFinalStatus.Container ?? ended.Container,
-                Containers = ended.Containers,
+                Timestamp = now, Container = savedFinalStatus.Container ?? shutdown.Container,
+                Containers = shutdown.Containers,
             };
         if (task.Assignment.Desired >= TaskState.Shutdown)
-            return ended;
+            return shutdown;
         if (!hasRun)
-            return ended with
+            return shutdown with
             {
                 State = TaskState.Orphaned, Message = "not started", Error = "the engine is unavailable",
             };
-        var failed = ended with { State = TaskState.Failed, Message = "failed" };
+        var failed = shutdown with { State = TaskState.Failed, Message = "failed" };
         return task.Unhealthy
             ? failed.WithError(TerminalStatus.UnhealthyReason(task))
             : failed.WithError(LegacyMessages.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));

@@ -21,7 +21,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
     /// <summary>Replaces <see cref="FastInterval"/> while requests may wait for a scale-up from zero.</summary>
     private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Delays reporting a changed failure reason. It doubles, because reasons may hold timestamps.</summary>
+    /// <summary>The delay before a changed failure reason is reported. A reason that holds a timestamp changes with
+    /// every probe, so the delay doubles after each such report.</summary>
     private static readonly TimeSpan ReasonDelay = TimeSpan.FromSeconds(30);
 
     private CancellationTokenSource _stop = new();
@@ -80,12 +81,11 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
             Redact = (output, token) => OutputRedaction.RedactAsync(agent, task.Assignment, output, token),
         };
         var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
+        var activationWindow =
+            ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default;
         var run = new ContainerRun(
-            container.StartedAt ?? agent.Now, probe => runner.ProbeAsync(probe, container, address, ct))
-        {
-            ActivationWindow =
-                ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default,
-        };
+            container.StartedAt ?? agent.Now, activationWindow,
+            probe => runner.ProbeAsync(probe, container, address, ct));
         if (!wasReady && ServiceOptions.Startup.Read(labels) is { } startup)
         {
             if (!await PollStartupAsync(startup, run, ct))
@@ -211,9 +211,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeChange> report)
         public bool IsOutdated(string text, DateTimeOffset now) => text != Text && now >= At + Delay;
     }
 
-    private sealed record ContainerRun(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Probe)
-    {
-        /// <summary>For this time after the start, requests may be waiting for a scale-up from zero.</summary>
-        public TimeSpan ActivationWindow { get; init; }
-    }
+    /// <param name="ActivationWindow">for this time after the start, requests may await a scale-up from zero</param>
+    private sealed record ContainerRun(
+        DateTimeOffset StartedAt, TimeSpan ActivationWindow, Func<TaskProbe, Task<ProbeResult>> Probe);
 }

@@ -35,18 +35,16 @@ public sealed record TaskRecord
     /// <summary>The earliest time for the next runtime call.</summary>
     [Key(8)] public DateTimeOffset? RetryAt { get; init; }
 
-    /// <summary>When the task began draining its connections before a stop.</summary>
     [Key(9)] public DateTimeOffset? DrainingSince { get; init; }
 
     /// <summary>A message for the user from the task's preparation. Included in every later status.</summary>
     [Key(10)] public string Notice { get; init; } = "";
 
-    [Key(11)] public bool IsReady { get; init; }
+    [Key(11)] public bool IsReady { get; init; } // the readiness probe passes; unrelated to TaskState.Ready
 
     /// <summary>Why the readiness probe fails, once the failure is reportable; otherwise empty.</summary>
     [Key(12)] public string ReadinessError { get; init; } = "";
 
-    /// <summary>Why the liveness probe failed; otherwise empty.</summary>
     [Key(13)] public string LivenessError { get; init; } = "";
 
     /// <summary>Why the task is fenced: the node must stop it regardless of its desired state. Empty if not.</summary>
@@ -70,10 +68,11 @@ public sealed record TaskRecord
     /// <summary>The main container's current run passes the probe that finds the service's primary replica.</summary>
     [Key(20)] public bool IsPrimary { get; init; }
 
-    /// <inheritdoc cref="TaskStatus.HasUnappliedUploads"/>
+    /// <summary>A volume did not get the files that were uploaded for it. <see cref="Notice"/> names it.</summary>
     [Key(21)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Null unless the stopping task has rejoined load balancing while it waits for long requests.</summary>
+    /// <summary>Null unless the draining task has rejoined load balancing. It does so while slow requests finish,
+    /// because proxies may otherwise queue all of the service's other requests until the drain ends.</summary>
     [Key(22)] public LongRequests? LongRequests { get; init; }
 
     /// <summary>The node stops the task because the host is shutting down, not at the managers' request.</summary>
@@ -87,6 +86,7 @@ public sealed record TaskRecord
 
     public TimeSpan StopGracePeriod => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
 
+    /// <summary>The record of a newly assigned task, starting from the status that the managers have stored.</summary>
     public static TaskRecord New(Assignment assigned) => new()
     {
         Assignment = assigned,
@@ -96,7 +96,6 @@ public sealed record TaskRecord
         ContainerId = assigned.StoredStatus.Container?.ContainerId ?? "",
     };
 
-    /// <summary>A record for a container of this cluster that belongs to no known task.</summary>
     public static TaskRecord ForOrphanedContainer(TaskId task, string containerId) => new()
     {
         Assignment = new Assignment
@@ -117,17 +116,16 @@ public sealed record TaskRecord
         Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
     };
 
-    /// <summary>
-    /// The record to use after an agent restart. The managers may have replaced the task since the state was saved, so
-    /// a task that had not started stays at Ready until they resend the assignments. An exclusive task, which must
-    /// never run twice, also waits for the assignments before it restarts its containers.
-    /// </summary>
+    /// <summary>The record to use after an agent restart. The managers may have replaced the task meanwhile, so a task
+    /// that had not started stays at Ready until they resend the assignments. An exclusive task, which must never run
+    /// twice, also waits for the assignments before it restarts its containers.</summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
         && (Status.State <= TaskState.Starting || IsExclusiveAndMayRestart())
             ? this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } }
             : this;
 
+    // Containers start again after a suspension (a stop for a volume backup or move), or by the restart policy.
     private bool IsExclusiveAndMayRestart() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
         && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
 
@@ -138,7 +136,8 @@ public sealed record TaskRecord
             ? this with { Assignment = Assignment with { Desired = TaskState.Running } }
             : this;
 
-    /// <summary>Never goes backwards during a restart, because managers ignore an older status of one state.</summary>
+    /// <summary>The time for the next status. It never goes backwards while the containers restart, because managers
+    /// ignore a status that has the same state as the stored one and an older time.</summary>
     public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
         Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
@@ -147,9 +146,8 @@ public sealed record TaskRecord
         ? this
         : this with { EndsWithHost = true, Assignment = Assignment with { Desired = TaskState.Shutdown } };
 
-    /// <summary>Sets the status, and carries over the fields that must outlast a status change.</summary>
-    public TaskRecord WithStatus(TaskStatus next) =>
-        WithCarriedFields(EndsWithHost && next.State == TaskState.Shutdown ? TerminalStatus.OnHostShutdown(next) : next);
+    public TaskRecord WithStatus(TaskStatus next) => WithCarriedFields(
+        EndsWithHost && next.State == TaskState.Shutdown ? TerminalStatus.OnHostShutdown(next) : next);
 
     private TaskRecord WithCarriedFields(TaskStatus next) => this with
     {
@@ -161,7 +159,7 @@ public sealed record TaskRecord
             OutOfMemoryAt = next is { Error.Length: > 0, StoredDetails.IsOutOfMemory: true }
                 ? next.Timestamp
                 : next.OutOfMemoryAt ?? Status.OutOfMemoryAt,
-            // An error always gets details, because the managers would otherwise derive them from its text.
+            // An error always gets structured details, because the managers would otherwise derive them from its text.
             StoredDetails = next.Error.Length == 0 ? null : next.StoredDetails ?? TaskError.Other,
             Suspension = next.Suspension ?? Status.Suspension,
             Restarts = Math.Max(next.Restarts, Status.Restarts),
@@ -213,7 +211,7 @@ public sealed record TaskRecord
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary
             && Status.ImageVolumes.SequenceEqual(known.ImageVolumes)
-            && Status.Detected == known.Detected
+            && Status.Detected == known.Detected // the automatically detected ports
             && Status.Container == known.Container
             && Status.Containers.SequenceEqual(known.Containers));
 }

@@ -10,7 +10,8 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// preview each service separately, so only the real request checks rules that span several objects.</summary>
 internal static class LegacyDeployment
 {
-    /// <returns>the planned steps, with the managers' preview of each service</returns>
+    /// <summary>Adds the managers' preview to the planned change of each service in one namespace. If the namespace is
+    /// new, <see cref="NamespaceDeploy.ExistingCli"/> sends the requests in the default namespace instead.</summary>
     public static Task<StackChanges> PreviewAsync(NamespaceDeploy ns, CancellationToken ct) =>
         StackPreview.MapServicesAsync(ns.Plan, ns.Changes, async change =>
         {
@@ -69,7 +70,7 @@ internal static class LegacyDeployment
         NamespaceDeploy ns, ServiceChange change, CancellationToken ct)
     {
         var cli = ns.ExistingCli;
-        // Versions before 0.3 have no plugins.
+        // Versions before 0.3 have no admission plugins.
         var review = await OptionalCall.TryAsync(
             () => cli.Api.ReviewServiceAsync(change.Desired, ns.IsNew ? ns.Name : null, ct),
             e => LegacyErrors.IsUnknownRoute(e, cli.Address));
@@ -98,8 +99,8 @@ internal static class LegacyDeployment
             : error.Status is 400 or 404 && NeedsNewObjects(spec, changes);
     }
 
-    /// <summary>Whether gateway labels need a network or secret that the deployment has yet to create or update. Such
-    /// labels cannot be omitted from the preview, unlike mounts.</summary>
+    /// <summary>Whether gateway labels need a network or secret that the deployment has yet to create or update.
+    /// <see cref="WithExistingObjects"/> has removed new networks from the spec, but cannot omit such labels.</summary>
     private static bool NeedsNewObjects(ServiceSpecDto spec, StackChanges changes) =>
         spec.Labels?.Keys.Any(GatewayRules.DependsOnProxy) == true
         && (spec.TaskTemplate!.Networks is []
@@ -122,8 +123,8 @@ internal static class LegacyDeployment
 
     private static IEnumerable<SpecChangeDto> UnpreviewedChanges(ServiceSpecDto desired, StackChanges changes)
     {
-        var networks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
-        return (desired.TaskTemplate!.Networks ?? []).Where(network => networks.Contains(network.Target))
+        var newNetworks = changes.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
+        return (desired.TaskTemplate!.Networks ?? []).Where(network => newNetworks.Contains(network.Target))
             .Select(network => new SpecChangeDto { Field = "TaskTemplate.Networks", After = network.Target })
             .Concat(FileChanges("TaskTemplate.ContainerSpec.Secrets", desired.SecretNames(), changes.Secrets))
             .Concat(FileChanges("TaskTemplate.ContainerSpec.Configs", desired.ConfigNames(), changes.Configs));

@@ -2,12 +2,11 @@ using Orchestrator.Control.Scheduling.Loads;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>
-/// Decides whether the usage strategy moves a running task, like Kubernetes' descheduler. A score is a node's load in
-/// millionths, and excludes this task unless it is added. To ignore spikes, a low estimate for the source is compared
-/// with a high estimate for the target. The scheduler always ranks a move's target above its source, so it has no
-/// reason to move the task back.
-/// </summary>
+/// <summary>Decides whether the usage strategy moves a running task, like Kubernetes' descheduler. To ignore spikes, a
+/// low estimate for the source is compared with a high estimate for the target. The scheduler always ranks a move's
+/// target above its source, so it has no reason to move the task back.</summary>
+/// <remarks>A score is a node's load in millionths. Both nodes are passed without the moving task, so the source's
+/// score before the move is found by adding <see cref="Freed"/> back, and its task count by adding 1.</remarks>
 /// <param name="Freed">the usage on the source of the task and the tasks that move with it</param>
 /// <param name="Added">their expected usage on the target</param>
 internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)

@@ -30,8 +30,8 @@ public sealed class MoveGroup
         for (var at = 0; at < _copies.Count; at++)
         {
             _copies.AddRange(CoMountedByRemovedServices(_copies[at]));
-            foreach (var task in UsersOf(_copies[at]))
-                AddUser(task, changeSet);
+            foreach (var task in TasksThatFollow(_copies[at]))
+                AddTask(task, changeSet);
         }
     }
 
@@ -72,7 +72,7 @@ public sealed class MoveGroup
         if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
             return pending;
         if (_state.Standalones.Values.FirstOrDefault(
-                user => user.NodeId == copy.NodeId && user.Volumes.Contains(copy.EngineName)) is { } container)
+                item => item.NodeId == copy.NodeId && item.Volumes.Contains(copy.EngineName)) is { } container)
             return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
                 + $"{copy.DisplayName}, and cannot follow it: remove that container first";
         return null;
@@ -97,11 +97,12 @@ public sealed class MoveGroup
             var moveLock = new VolumeLock { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeCutover.Complete(changeSet, VolumeCutover.Begin(changeSet, copy.Name, target, moveLock), [copy]);
         }
-        return PlacementProblem(Apply(_state, [.. changeSet.Changes, .. RunningTasks().Select(Change.Delete)]), target);
+        var runningTasks = _copies.SelectMany(copy => VolumeLocks.UsersOf(_state, copy)).DistinctBy(task => task.Id);
+        return PlacementProblem(Apply(_state, [.. changeSet.Changes, .. runningTasks.Select(Change.Delete)]), target);
     }
 
     /// <summary>Adds a simulated task for this task's slot, and the other volumes that it mounts on the node.</summary>
-    private void AddUser(ServiceTask task, VolumeChangeSet changeSet)
+    private void AddTask(ServiceTask task, VolumeChangeSet changeSet)
     {
         if (_state.Service(task.ServiceId) is not { } service)
             return;
@@ -162,11 +163,9 @@ public sealed class MoveGroup
     private Service? ServiceOf(Volume copy, string slot) =>
         _state.In(copy.Namespace).ServiceNamed(slot[..slot.LastIndexOf('.')]);
 
-    private IEnumerable<ServiceTask> RunningTasks() =>
-        _copies.SelectMany(copy => VolumeLocks.UsersOf(_state, copy)).DistinctBy(task => task.Id);
-
-    /// <summary>The tasks that mount the copy, and a simulated task per slot with data, even if scaled down.</summary>
-    private IEnumerable<ServiceTask> UsersOf(Volume copy) => _users.UsersOf(copy)
+    /// <summary>The tasks that must follow the copy: those that mount it or will once they are scheduled, those that
+    /// may have it open through another task, and a simulated task per slot with data, even if scaled down.</summary>
+    private IEnumerable<ServiceTask> TasksThatFollow(Volume copy) => _users.UsersOf(copy)
         .Concat(VolumeLocks.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
         .Concat(
             from slot in copy.Slots

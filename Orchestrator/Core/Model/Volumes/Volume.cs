@@ -55,11 +55,11 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The <see cref="LineageId"/> of the copy that a move or a restore replaced with this one.</summary>
     [Key(15)] public string StoredDataId { get; init; } = "";
 
-    /// <summary>The <see cref="Generation"/>; 0 if it follows from the creation time.</summary>
+    /// <summary>The <see cref="Generation"/>; 0 means the creation time, plus 1 ms once the copy is stale.</summary>
     [Key(16)] public long StoredGeneration { get; init; }
 
-    /// <summary>The record has no data, and states that the volume was removed at <see cref="Generation"/>. It is
-    /// needed because the node may have copies that are missing from a cluster state restored from a backup.</summary>
+    /// <summary>A record without data, which states that the volume was removed at <see cref="Generation"/>. After a
+    /// cluster restore, the node may report copies that the managers did not know. The removal covers them.</summary>
     [Key(17)] public bool IsTombstone { get; init; }
 
     /// <summary>Orders the copies of a volume. It is the time when this copy last became active or stale, in Unix
@@ -80,7 +80,6 @@ public sealed record Volume : IStoreObject, INamespaced
 
     public string DisplayName => EngineNames.DisplayName(Name);
 
-    /// <summary>Tasks may mount this copy.</summary>
     public bool IsActive => !IsStale && RemovalId.Length == 0;
 
     /// <summary>Every task that mounts the name runs on this node, as with a bound local PersistentVolume.</summary>
@@ -140,7 +139,8 @@ public sealed record EngineVolume
     /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>
     [Key(3)] public uint Fingerprint { get; init; }
 
-    /// <summary>Managers store it only if its signature is valid and it was newer than the copy's record.</summary>
+    /// <summary>Signed metadata that the node keeps beside the data. Managers store it only if the signature is valid
+    /// and the metadata is newer than their <see cref="Volume"/> record.</summary>
     [Key(4)] public VolumeIdentity? Identity { get; init; }
 
     /// <summary>The <see cref="Volume.Name"/> of this copy: its engine name without any ID suffix.</summary>

@@ -16,10 +16,10 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>
-/// Passes one request of a deployment to the handler of its route, on a scratch copy of the state. It adds the ids and
-/// versions that a client would learn from earlier responses.
-/// </summary>
+/// <summary>One API request of a stack deployment, which is a batch of such requests. The route's handler runs on a
+/// private copy of the state, and the changes of the whole batch are later committed as one transaction. This class
+/// adds the IDs and versions that a client would learn from earlier responses. A request's action names its route by
+/// verb and object kind, such as <c>update secret</c>.</summary>
 internal sealed class DryRunRequest(
     HttpContext outer, DeploymentRoutes routes, DeploymentRequestDto request, bool withPlacement)
 {
@@ -48,7 +48,7 @@ internal sealed class DryRunRequest(
         RemovedKind = request.Action?.Split(' ') is ["remove", var kind] ? kind : null,
     };
 
-    /// <summary>Performs the route's side effects outside the store, once the deployment is stored.</summary>
+    /// <summary>Runs after the commit: adds the request to the audit log, and checks a new backup policy.</summary>
     public async Task CompleteAsync(ManagerContext manager, CancellationToken ct)
     {
         if (_result.Skipped)
@@ -86,14 +86,14 @@ internal sealed class DryRunRequest(
         if (request.Action == DeploymentRoutes.CreateService && withPlacement)
             _result.Placement = JsonSerializer.Deserialize(
                 await CallAsync(dryRun, DeploymentRoutes.PlaceService, ct), WireJson.Default.PlacementPlanDto);
-        var response = await CallAsync(dryRun, request.Action ?? "", ct);
+        var body = await CallAsync(dryRun, request.Action ?? "", ct);
         if (WritesService)
             _result.Warnings =
-                JsonSerializer.Deserialize(response, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
-        else if (request.Action == DeploymentRoutes.BindPaths)
-            _result.Paths = JsonSerializer.Deserialize(response, PathJson.Wire.BoundPathsDto);
+                JsonSerializer.Deserialize(body, WireJson.Default.ServiceUpdateResponseDto)!.Warnings;
+        else if (request.Action == DeploymentRoutes.BindPaths) // pins services to the nodes of their bind mounts
+            _result.Paths = JsonSerializer.Deserialize(body, PathJson.Wire.BoundPathsDto);
         else if (request.Action == DeploymentRoutes.CreateNetwork
-            && JsonSerializer.Deserialize(response, WireJson.Default.NetworkCreateResponseDto)!.Warning is [_, ..] text)
+            && JsonSerializer.Deserialize(body, WireJson.Default.NetworkCreateResponseDto)!.Warning is [_, ..] text)
             _result.Warnings = [text];
     }
 
@@ -106,7 +106,6 @@ internal sealed class DryRunRequest(
         return _result;
     }
 
-    /// <returns>the body of the response</returns>
     private async Task<byte[]> CallAsync(ManagerContext dryRun, string action, CancellationToken ct)
     {
         var endpoint = routes.Find(action);
@@ -124,7 +123,7 @@ internal sealed class DryRunRequest(
             http.Request.Headers[RegistryHeader.Name] = credentials;
         foreach (var parameter in endpoint.RoutePattern.Parameters)
             http.Request.RouteValues[parameter.Name] = Name;
-        // Only preview routes honor skipAdmission. The write that follows still goes through admission.
+        // The compare and placement routes skip the admission plugins. Routes that write ignore skipAdmission.
         http.Request.QueryString = new(
             string.Create(CultureInfo.InvariantCulture, $"?skipAdmission=1&version={VersionIn(state)}"));
         foreach (var (key, value) in Wire.Strings(request.Query))

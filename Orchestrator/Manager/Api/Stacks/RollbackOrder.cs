@@ -16,7 +16,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 internal static class RollbackOrder
 {
     /// <summary>Nothing is stored.</summary>
-    /// <exception cref="ApiException">lists all refused changes</exception>
+    /// <exception cref="ApiException">lists all rejected changes</exception>
     public static async Task<StackRollbackDto> PlanAsync(
         ManagerContext manager, StackRevision revision, CancellationToken ct) =>
         (await OrderAsync(manager, new DryRunCluster(manager), revision, [], ct)).Plan;
@@ -34,8 +34,8 @@ internal static class RollbackOrder
             var warnings = new Dictionary<int, IReadOnlyList<string>>();
             var (plan, changes, writes, search) = await OrderAsync(manager, commit.DryRun, target, warnings, ct);
             var revision = new StackRevision { Stack = stack, RollbackTo = target.Number };
-            var services = plan.Services.ToLookup(_ => manager.Namespace);
-            if (!await commit.TryStoreAsync(search, writes, services, revision, ct))
+            var servicesByNamespace = plan.Services.ToLookup(_ => manager.Namespace); // a rollback has one namespace
+            if (!await commit.TryStoreAsync(search, writes, servicesByNamespace, revision, ct))
                 continue;
             foreach (var index in commit.Deferred)
                 changes[index].Deferred = true;
@@ -58,7 +58,7 @@ internal static class RollbackOrder
                 $"{change.Name} ({change.Kind} of stack {stack})", request);
     }
 
-    /// <summary>Orders the changes so that a copy of the state (the scratch cluster) accepts them all.</summary>
+    /// <summary>Finds an order of the changes in which the dry-run cluster accepts them all.</summary>
     /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<OrderedPlan> OrderAsync(
         ManagerContext manager, DryRunCluster cluster, StackRevision revision,
@@ -70,7 +70,9 @@ internal static class RollbackOrder
         var early = EarlyRemovals(state, plan, specs);
         var changes = plan.Changes.OrderByDescending(early.Contains).ToList();
         var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
+        // writes[i] performs changes[i]. Both lists keep their order: the search returns a permutation of the indexes.
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
+        // In a rollback that will be committed, a service may take over the HTTP routes of a service that is pruned.
         var search = new WriteOrder(cluster, writes) { MayTakeOverRoutes = cluster.Manager.IsSubmission };
         if (await search.FindAsync(ct) is { } order)
             return new(plan with { Changes = [.. order.Select(index => changes[index])] }, changes, writes, search);
@@ -93,7 +95,8 @@ internal static class RollbackOrder
         }
     }
 
-    /// <summary>The service removals that run first, not last, because a restored service takes their data.</summary>
+    /// <summary>Removals normally run last. A service is removed first if a restored service starts writing to its
+    /// volumes or host paths, so that the data never has two writers.</summary>
     private static List<StackChangeDto> EarlyRemovals(
         StateSnapshot state, StackRollbackDto plan, Dictionary<string, ServiceSpec> specs)
     {
@@ -121,7 +124,7 @@ internal static class RollbackOrder
         var first = search.Rejections.Values.First();
         if (first.Status == StatusCodes.Status403Forbidden)
             manager.Audit?.Deny($"{revision.Stack} (stack)");
-        var reasons = search.Rejections.Select(rejection => $"\n  {changes[rejection.Key].Name}: {rejection.Value.Message}");
+        var reasons = search.Rejections.Select(pair => $"\n  {changes[pair.Key].Name}: {pair.Value.Message}");
         return new ApiException(
             first.Status,
             $"the rollback to revision {revision.Number} is refused, so nothing was changed:{string.Concat(reasons)}",
@@ -147,7 +150,7 @@ internal static class RollbackOrder
                 state => [Change.Delete(Lookups.Find(state, StoredKinds.ServiceNames, change.Name))], ct);
     }
 
-    /// <param name="Changes">in the order of the writes, not of the plan</param>
+    /// <param name="Changes">indexed like the writes, whereas the plan lists them in execution order</param>
     private sealed record OrderedPlan(
         StackRollbackDto Plan, List<StackChangeDto> Changes, List<DeploymentWrite> Writes, WriteOrder Search);
 }

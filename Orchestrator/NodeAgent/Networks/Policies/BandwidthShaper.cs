@@ -5,11 +5,12 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
-/// <summary>Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket
-/// (see <see cref="ShapingDevices"/>), and the task's interfaces redirect their packets to it. This class redirects
-/// existing interfaces; <see cref="Connector"/> redirects new ones. Not thread-safe.</summary>
-/// <param name="router">path of the node's network namespace for overlay traffic</param>
-internal sealed class BandwidthShaper(NetworkTools tools, string router)
+/// <summary>Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket,
+/// and the task's interfaces redirect their packets to it. <see cref="ShapingDevices"/> is a task's pair of devices,
+/// named after its lowest IPv4 address. This class redirects existing interfaces; <see cref="Connector"/> redirects new
+/// ones. Not thread-safe.</summary>
+/// <param name="routerNamespace">path of the node's network namespace for overlay traffic</param>
+internal sealed class BandwidthShaper(NetworkTools tools, string routerNamespace)
 {
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
@@ -31,73 +32,70 @@ internal sealed class BandwidthShaper(NetworkTools tools, string router)
     private Dictionary<string, string>? _buckets;
 
     /// <summary>Some obsolete devices remain, because an exited task's interface still redirects to them.</summary>
-    private bool _hasLeftovers;
+    private bool _hasObsoleteDevices;
     private bool _isSupported;
 
-    /// <summary>Discards the cached state, because the router may have been recreated.</summary>
+    /// <summary>Discards the cached state, because the network namespace may have been recreated.</summary>
     internal void Invalidate() => _buckets = null;
 
-    /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>
+    /// <param name="allTaskAddresses">the addresses of each task of this node, whether it is limited or not</param>
     /// <exception cref="NetworkException">the limits may not be in force; the next call starts over</exception>
     internal async Task ApplyAsync(
-        ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> local, int mtu, CancellationToken ct)
+        ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> allTaskAddresses, int mtu, CancellationToken ct)
     {
         var desired = BucketsOf(tasks, mtu);
-        if (!_hasLeftovers && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
+        if (!_hasObsoleteDevices && _buckets?.Count == desired.Count && desired.All(_buckets.Contains))
             return;
         var applied = _buckets ?? [];
         _buckets = null;
         if (desired.Count > 0)
             await RequireSupportAsync(ct);
 
-        var devicesByAddress = DevicesByAddress(tasks, local);
-        var links = await ListAsync(ct);
-        var obsoleteDevices = links.Devices.Except(desired.Keys);
-        var (leftovers, unused) = SplitByUse(obsoleteDevices, links.Interfaces.Values.Except(devicesByAddress.Keys));
+        var pairsByAddress = PairsByAddress(tasks, allTaskAddresses);
+        var (existingDevices, addressesByInterface) = await ListAsync(ct);
+        var newlyLimited = desired.Keys.Except(applied.Keys);
+        await RunAsync(Ip, desired.Keys.Except(existingDevices).Select(device => $"link add {device} type ifb\n"), ct);
+        await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(changedBucket => changedBucket.Value), ct);
+        await RunAsync(Ip, newlyLimited.Select(device => $"link set {device} up\n"), ct);
 
-        await RunAsync(Ip, desired.Keys.Except(links.Devices).Select(device => $"link add {device} type ifb\n"), ct);
-        await RunAsync(ShapingDevices.Tc, desired.Except(applied).Select(bucket => bucket.Value), ct);
-        await RunAsync(Ip, desired.Keys.Except(applied.Keys).Select(device => $"link set {device} up\n"), ct);
+        // An ended task keeps its devices while it has interfaces. The interface with its lowest address names them.
+        var endedTaskAddresses = addressesByInterface.Values.Except(pairsByAddress.Keys);
+        var pairsToKeep = endedTaskAddresses.Select(address => ShapingDevices.Of([address])).ToHashSet();
+        var obsolete = existingDevices.Except(desired.Keys).ToList();
+        var toDelete = obsolete.FindAll(device => !pairsToKeep.Contains(ShapingDevices.OfDevice(device)));
 
-        // A redirect to a deleted device drops all packets. So redirects are removed before the device, and again
+        // A redirect to a deleted device drops all packets. So redirects are replaced before the deletion, and again
         // afterwards, because the network helper process may have connected another interface in between.
-        var changed = desired.Keys.Except(applied.Keys).Concat(unused).Select(ShapingDevices.OfDevice).ToHashSet();
-        await RedirectAsync(changed, devicesByAddress, desired, ct);
-        if (unused.Any())
+        var changedPairs = newlyLimited.Concat(toDelete).Select(ShapingDevices.OfDevice).ToHashSet();
+        await ReplaceRedirectsAsync(changedPairs, pairsByAddress, desired, ct);
+        if (toDelete.Count > 0)
         {
-            await RunAsync(Ip, unused.Select(device => $"link del {device}\n"), ct);
-            await RedirectAsync(changed, devicesByAddress, desired, ct);
+            await RunAsync(Ip, toDelete.Select(device => $"link del {device}\n"), ct);
+            await ReplaceRedirectsAsync(changedPairs, pairsByAddress, desired, ct);
         }
-        (_buckets, _hasLeftovers) = (desired, leftovers.Any());
+        (_buckets, _hasObsoleteDevices) = (desired, obsolete.Count > toDelete.Count);
     }
 
-    private static (IEnumerable<string> InUse, IEnumerable<string> Unused) SplitByUse(
-        IEnumerable<string> devices, IEnumerable<IPAddress> interfacesOfEndedTasks)
+    /// <summary>Removes the redirects to the changed pairs, and adds redirects to their desired devices.</summary>
+    private async Task ReplaceRedirectsAsync(
+        HashSet<ShapingDevices> changedPairs, Dictionary<IPAddress, ShapingDevices> pairsByAddress,
+        Dictionary<string, string> desired, CancellationToken ct)
     {
-        var inUse = interfacesOfEndedTasks.Select(address => ShapingDevices.Of([address])).ToHashSet();
-        var byUse = devices.ToLookup(device => inUse.Contains(ShapingDevices.OfDevice(device)));
-        return (byUse[true], byUse[false]);
-    }
-
-    private async Task RedirectAsync(
-        HashSet<ShapingDevices> changed, Dictionary<IPAddress, ShapingDevices> devicesByAddress,
-        Dictionary<string, string> buckets, CancellationToken ct)
-    {
-        if (changed.Count == 0)
+        if (changedPairs.Count == 0)
             return;
         foreach (var (link, address) in (await ListAsync(ct)).Interfaces)
-            if (devicesByAddress.TryGetValue(address, out var devices) && changed.Contains(devices))
-                await RedirectOneAsync(link, devices.Redirect(link, buckets.ContainsKey), ct);
+            if (pairsByAddress.TryGetValue(address, out var pair) && changedPairs.Contains(pair))
+                await RedirectOneAsync(link, pair.Redirect(link, exists: desired.ContainsKey), ct);
     }
 
-    private static Dictionary<IPAddress, ShapingDevices> DevicesByAddress(
-        ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> local)
+    private static Dictionary<IPAddress, ShapingDevices> PairsByAddress(
+        ImmutableArray<TaskWithPolicy> tasks, IEnumerable<IPAddress[]> allTaskAddresses)
     {
-        var devices = new Dictionary<IPAddress, ShapingDevices>();
-        foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(local))
+        var pairs = new Dictionary<IPAddress, ShapingDevices>();
+        foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(allTaskAddresses))
             foreach (var address in addresses)
-                devices.TryAdd(address, ShapingDevices.Of(addresses));
-        return devices;
+                pairs.TryAdd(address, ShapingDevices.Of(addresses));
+        return pairs;
     }
 
     private static Dictionary<string, string> BucketsOf(ImmutableArray<TaskWithPolicy> tasks, int mtu)
@@ -105,11 +103,11 @@ internal sealed class BandwidthShaper(NetworkTools tools, string router)
         var buckets = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var task in tasks)
         {
-            var (devices, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
+            var (pair, policy) = (ShapingDevices.Of(task.Addresses), task.Policy);
             if (policy.IngressBandwidth > 0)
-                buckets[devices.In] = ShapingDevices.Bucket(devices.In, policy.IngressBandwidth, mtu);
+                buckets[pair.In] = ShapingDevices.Bucket(pair.In, policy.IngressBandwidth, mtu);
             if (policy.EgressBandwidth > 0)
-                buckets[devices.Out] = ShapingDevices.Bucket(devices.Out, policy.EgressBandwidth, mtu);
+                buckets[pair.Out] = ShapingDevices.Bucket(pair.Out, policy.EgressBandwidth, mtu);
         }
         return buckets;
     }
@@ -118,7 +116,7 @@ internal sealed class BandwidthShaper(NetworkTools tools, string router)
     {
         try
         {
-            await tools.RunAsync(router, ShapingDevices.Tc, commands, ct);
+            await tools.RunAsync(routerNamespace, ShapingDevices.Tc, commands, ct);
         }
         catch (NetworkException)
         {
@@ -140,13 +138,14 @@ internal sealed class BandwidthShaper(NetworkTools tools, string router)
     private async Task RunAsync(ImmutableArray<string> command, IEnumerable<string> lines, CancellationToken ct)
     {
         if (string.Concat(lines) is { Length: > 0 } input)
-            await tools.RunAsync(router, command, input, ct);
+            await tools.RunAsync(routerNamespace, command, input, ct);
     }
 
-    /// <returns>the router's <c>ifb</c> devices, and by interface name, the address of the connected task</returns>
+    /// <returns>the <c>ifb</c> device names, and by interface name, the address of the connected task</returns>
     private async Task<(List<string> Devices, Dictionary<string, IPAddress> Interfaces)> ListAsync(CancellationToken ct)
     {
-        using var links = JsonDocument.Parse(await tools.RunAsync(router, ["ip", "-j", "link", "show"], "", ct));
+        using var links = JsonDocument.Parse(
+            await tools.RunAsync(routerNamespace, ["ip", "-j", "link", "show"], "", ct));
         var (devices, interfaces) = (new List<string>(), new Dictionary<string, IPAddress>(StringComparer.Ordinal));
         foreach (var link in links.RootElement.EnumerateArray())
         {

@@ -13,11 +13,11 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
     private const string Table = "inet sn_policy";
     private const string RemoveTable = $"add table {Table}\ndelete table {Table}\n";
 
-    /// <summary>
-    /// Accepts clients of published ports, which have a conntrack mark (see <see cref="RouterRules"/>), and link-local
-    /// proxies on other nodes, which enforce the allow-list themselves. Packets from an unknown address are dropped,
-    /// not rejected: the sender may be a new task, and this node may know its address by the time it retransmits.
-    /// </summary>
+    /// <summary>The "guarded" maps send the packets of each task with an allow-list to its service's chain. Two sources
+    /// are always accepted: clients of published ports, which have a conntrack mark (see <see cref="RouterRules"/>),
+    /// and the proxies of other nodes, which connect from 169.254.0.0/18 and enforce the allow-list themselves.
+    /// Packets from an unknown address are dropped, not rejected: the sender may be a new task, and this node may know
+    /// its address by the time it retransmits.</summary>
     private const string BaseRules = $$"""
         table {{Table}} {
           map guarded4 { type ipv4_addr : verdict; }
@@ -46,43 +46,42 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
 
         """;
 
-    /// <summary>Each service has sets of callers allowed on any port, caller and port pairs, and open ports.</summary>
+    /// <summary>Each service has sets of sources allowed on any port, source and port pairs, and open ports.</summary>
     private static readonly ImmutableArray<string> SetKinds = ["any4", "any6", "port4", "port6", "open"];
 
     internal static CallerFilter Of(NetworkView view, ImmutableArray<TaskWithPolicy> tasks)
     {
         var filter = new CallerFilter(new(StringComparer.Ordinal), new(RuleElement.Order));
-        var guarded = tasks.Where(task => task.Policy.RestrictsCallers).ToLookup(task => task.Service);
-        if (guarded.Count == 0)
+        var isolatedByService = tasks.Where(task => task.Policy.RestrictsCallers).ToLookup(task => task.Service);
+        if (isolatedByService.Count == 0)
             return filter;
         var addresses = view.Tasks.Values
             .SelectMany(TaskWithPolicy.AddressesOf, (task, address) => (task.Service, Address: address))
             .ToLookup(pair => pair.Service, pair => pair.Address);
         foreach (var address in addresses.SelectMany(all => all))
             filter.Add("known", "", address, $"{address}");
-        foreach (var callees in guarded)
-            filter.AddService(callees.Key.Value, [.. callees], addresses);
+        foreach (var localTasks in isolatedByService)
+            filter.AddService(localTasks.Key.Value, [.. localTasks], addresses);
         return filter;
     }
 
-    /// <param name="callees">the service's local tasks</param>
-    private void AddService(string id, TaskWithPolicy[] callees, ILookup<ServiceId, IPAddress> addresses)
+    private void AddService(string id, TaskWithPolicy[] localTasks, ILookup<ServiceId, IPAddress> addresses)
     {
         Services.Add(id);
-        foreach (var address in callees.SelectMany(task => task.Addresses))
+        foreach (var address in localTasks.SelectMany(task => task.Addresses))
             Add("guarded", "", address, $"{address}", $"goto to_{id}");
-        foreach (var port in callees[0].Policy.OpenPorts)
+        foreach (var port in localTasks[0].Policy.OpenPorts)
             Elements.Add(new RuleElement($"{Table} open_{id}", $"{port}", ""));
-        foreach (var caller in callees[0].Policy.AllowFrom)
-            foreach (var address in addresses[caller.Service])
-                if (caller.Port == 0)
+        foreach (var source in localTasks[0].Policy.AllowFrom)
+            foreach (var address in addresses[source.Service])
+                if (source.Port == 0)
                     Add("any", $"_{id}", address, $"{address}");
                 else
-                    Add("port", $"_{id}", address, $"{address} . {caller.Port}");
+                    Add("port", $"_{id}", address, $"{address} . {source.Port}");
     }
 
     /// <returns>one transaction for <c>nft -f</c>; empty if nothing changes</returns>
-    /// <param name="before">null if the router's contents are unknown</param>
+    /// <param name="before">the filter that was applied last; null if the current rules are unknown</param>
     internal string ChangesSince(CallerFilter? before)
     {
         if (Services.Count == 0)
@@ -109,7 +108,7 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
 
     private static IEnumerable<string> SetsOf(string id) => SetKinds.Select(kind => $"{Table} {kind}_{id}");
 
-    /// <summary>Replies are checked too, so that a stream to a caller ends when it is no longer allowed.</summary>
+    /// <summary>Replies are checked too, so that a stream to a client ends when it is no longer allowed.</summary>
     private static string ChainOf(string id) => $$"""
         table {{Table}} {
           set any4_{{id}} { type ipv4_addr; }
