@@ -2,10 +2,10 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>
-/// Computes a service's progress bars: one per slot (replica number), or per node for a global service. Each slot's
-/// tasks are sorted so that the first is the current one, which determines the state of the bar. Pure.
-/// </summary>
+/// <summary>Computes a service's progress bars: one per slot (replica number), or per node for a global service. Each
+/// slot's tasks are sorted so that the first is the current one, which determines the state of the bar. Pure.</summary>
+/// <remarks>The snapshot's <c>Tasks</c> have the current spec, and its <c>Outdated</c> tasks have another one. Its
+/// <c>Nodes</c> are only those that are not down.</remarks>
 internal static class ProgressEvaluator
 {
     private static readonly string[] Lifecycle =
@@ -22,8 +22,8 @@ internal static class ProgressEvaluator
 
     public static ServiceProgress Evaluate(ServiceSnapshot service)
     {
-        // A slot with a desired task has not ended, even if IsCounted omits that task (its node is down or unknown).
-        var slotsWithDesiredTask = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task))
+        // Includes the tasks on down nodes, which TasksBySlot omits: their slots still expect a task to run.
+        var slotsExpectingTask = service.Tasks.Where(task => !service.IsGlobal && ShouldRun(task))
             .Select(task => task.Slot).ToHashSet();
         var slotsByIsOccupied = TasksBySlot(service).ToLookup(tasks => OccupiesSlot(tasks[0]));
         var (slots, vacant) = (slotsByIsOccupied[true].ToList(), slotsByIsOccupied[false]);
@@ -32,66 +32,65 @@ internal static class ProgressEvaluator
             .ToList();
         if (!service.IsGlobal)
             AddEmptySlots(bars, vacant, total);
-        return new ServiceProgress(bars, slots.Count(tasks => IsDone(service, tasks)), total)
+        return new ServiceProgress(bars, slots.Count(tasks => HasSucceeded(service, tasks)), total)
         {
-            Failed = slots.Count(tasks => HasEnded(service, tasks[0]) && !IsDone(service, tasks)),
-            Stopping = service.Tasks.Count(task => !IsDesired(task) && IsUnfinishedOnLiveNode(service, task))
+            Failed = slots.Count(tasks => IsFinalExit(service, tasks[0]) && !HasSucceeded(service, tasks)),
+            Stopping = service.Tasks.Count(task => !ShouldRun(task) && IsUnfinishedOnLiveNode(service, task))
                 + service.Outdated.Count(task => IsUnfinishedOnLiveNode(service, task)),
         };
 
         bool OccupiesSlot(ObservedTask task) =>
-            service.IsJob || IsDesired(task) || (HasEnded(service, task) && !slotsWithDesiredTask.Contains(task.Slot));
+            service.IsJob || ShouldRun(task) || (IsFinalExit(service, task) && !slotsExpectingTask.Contains(task.Slot));
     }
 
     private static IEnumerable<List<ObservedTask>> TasksBySlot(ServiceSnapshot service) => service.Tasks
-        .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && IsCounted(service, task))
+        .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && HasReliableState(service, task))
         .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
         .OrderBy(group => group.Key, StringComparer.Ordinal).Select(CurrentTaskFirst);
 
     /// <summary>For a canary update: whether every replica has started, and every replaced task has stopped.</summary>
     public static bool HasAllReplicas(ServiceSnapshot service)
     {
-        var tasks = service.Tasks.Concat(service.Outdated).Where(task => IsCounted(service, task)).ToList();
-        var filledSlots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
+        var tasks = service.Tasks.Concat(service.Outdated).Where(task => HasReliableState(service, task)).ToList();
+        var filledSlots = tasks.Where(task => ShouldRun(task) || IsFinalExit(service, task))
             .DistinctBy(task => task.Slot).Count();
         // If the canaries alone reach the replica count, one old task may keep running beside them.
-        var maxSurge = service.Desired > 0 && service.Tasks.Count(IsDesired) >= service.Desired ? 1 : 0;
+        var maxSurge = service.Desired > 0 && service.Tasks.Count(ShouldRun) >= service.Desired ? 1 : 0;
         return filledSlots >= service.Desired
-            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Desired + maxSurge
+            && tasks.Where(ShouldRun).DistinctBy(task => task.Slot).Count() <= service.Desired + maxSurge
             && tasks.TrueForAll(HasConverged);
 
         bool HasConverged(ObservedTask task) =>
-            IsDesired(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task);
+            ShouldRun(task) ? Rank(task.State) >= Running : !IsUnfinishedOnLiveNode(service, task);
     }
 
-    /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
-    private static bool IsCounted(ServiceSnapshot service, ObservedTask task) =>
+    /// <summary>False for a task on a down node, which gets replaced, unless it is a finished replica.</summary>
+    private static bool HasReliableState(ServiceSnapshot service, ObservedTask task) =>
         task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
         || (!service.IsGlobal && Rank(task.State) > Running);
 
     private static List<ObservedTask> CurrentTaskFirst(IEnumerable<ObservedTask> slot) =>
     [
-        .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => IsDesired(task) ? Rank(task.State) : 0)
+        .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => ShouldRun(task) ? Rank(task.State) : 0)
             .ThenByDescending(task => task.CreatedAt),
     ];
 
-    /// <summary>The task should run or complete, rather than shut down.</summary>
-    private static bool IsDesired(ObservedTask task) => IsAtMost(task.DesiredState, Complete);
+    private static bool ShouldRun(ObservedTask task) => IsAtMost(task.DesiredState, Complete);
 
     private static bool IsUnfinishedOnLiveNode(ServiceSnapshot service, ObservedTask task) =>
         service.Nodes.ContainsKey(task.NodeId) && IsAtMost(task.State, Running);
 
     private static bool IsAtMost(string state, int maxRank) => Array.IndexOf(Lifecycle, state, 0, maxRank + 1) >= 0;
 
-    /// <summary>Whether the slot's last task has exited and will not be replaced. After a rollback, the exited task may
-    /// be an old task of the restored spec, so the slot has not ended while a task of another spec is in it.</summary>
-    private static bool HasEnded(ServiceSnapshot service, ObservedTask last) =>
+    /// <summary>Whether the slot's last task has exited and will not be replaced. This is false while an outdated
+    /// task should run in the slot, as during a rollback: the exited task is then from before the update.</summary>
+    private static bool IsFinalExit(ServiceSnapshot service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
-        && !service.Outdated.Any(task => task.Slot == last.Slot && IsDesired(task));
+        && !service.Outdated.Any(task => task.Slot == last.Slot && ShouldRun(task));
 
-    private static bool IsDone(ServiceSnapshot service, List<ObservedTask> tasks) => service.IsJob
+    private static bool HasSucceeded(ServiceSnapshot service, List<ObservedTask> tasks) => service.IsJob
         ? tasks.Any(task => task.State == "complete")
-        : tasks[0].State == "running" || (tasks[0].State == "complete" && HasEnded(service, tasks[0]));
+        : tasks[0].State == "running" || (tasks[0].State == "complete" && IsFinalExit(service, tasks[0]));
 
     /// <summary>Adds the slots that have no desired task, with the reasons why their last tasks ended.</summary>
     private static void AddEmptySlots(List<SlotProgress> bars, IEnumerable<List<ObservedTask>> vacant, int total)
@@ -102,16 +101,17 @@ internal static class ProgressEvaluator
             bars.Add(new SlotProgress($"{i + 1}/{total}", "waiting", reasons.ElementAtOrDefault(i - occupied) ?? ""));
     }
 
-    private static string SlotLabel(ServiceSnapshot service, ObservedTask task, int index, int total) => service.IsGlobal
-        ? service.Nodes.GetValueOrDefault(task.NodeId, task.NodeId.Length == 0 ? "no node yet" : task.NodeId)
-        : $"{index + 1}/{Math.Max(total, index + 1)}";
+    private static string SlotLabel(ServiceSnapshot service, ObservedTask task, int index, int total) =>
+        service.IsGlobal
+            ? service.Nodes.GetValueOrDefault(task.NodeId, task.NodeId.Length == 0 ? "no node yet" : task.NodeId)
+            : $"{index + 1}/{Math.Max(total, index + 1)}";
 
     private static SlotProgress Describe(string label, ServiceSnapshot service, List<ObservedTask> tasks)
     {
         var current = tasks[0];
-        if (IsDone(service, tasks))
+        if (HasSucceeded(service, tasks))
             return new SlotProgress(label, service.IsJob ? "complete" : current.State, "");
-        if (HasEnded(service, current))
+        if (IsFinalExit(service, current))
             return new SlotProgress(label, "ended", FailureSummary(null, tasks));
         return new SlotProgress(
             label, current.State, current.Reason.Length > 0 ? current.Reason : FailureSummary(current, tasks));

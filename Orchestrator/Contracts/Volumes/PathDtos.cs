@@ -2,17 +2,17 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Pins a stack's services to the nodes that have their bind mount sources, like node affinity. It is sent
-/// before the services are created or updated. The project folder is the folder of the Compose file.</summary>
+/// <summary>Pins a stack's services to the nodes that have their bind mount sources ("bound paths"), like node
+/// affinity. It is sent before the services are deployed. The project folder contains the Compose file.</summary>
 public sealed record PathBindRequestDto
 {
     /// <summary>All services of the stack, as they will be sent.</summary>
     public IReadOnlyList<ServiceSpecDto>? Services { get; set; }
 
-    /// <summary>Maps the absolute path of each source to its path relative to the project folder.</summary>
+    /// <summary>Sources given relative to the project folder: maps each absolute path to the relative one.</summary>
     public IReadOnlyDictionary<string, string>? Paths { get; set; }
 
-    /// <summary>Maps other sources to the hosts where they have content. These sources pin only new services.</summary>
+    /// <summary>Sources given as absolute paths, with the hosts that have content. Pins only new services.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<string>>? AbsolutePaths { get; set; }
 
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
@@ -22,7 +22,7 @@ public sealed record PathBindRequestDto
     public string? Hostname { get; set; }
 }
 
-/// <summary>The host paths that pin services to nodes: all in a namespace, or those of one request.</summary>
+/// <summary>The bound paths of a namespace, of a node, or of one <see cref="PathBindRequestDto"/>.</summary>
 public sealed record BoundPathsDto
 {
     /// <summary>The paths of each service are ordered newest first.</summary>
@@ -33,7 +33,8 @@ public sealed record BoundPathsDto
     /// <summary>Set only when listing a namespace: all managers support project files uploaded as secrets.</summary>
     public bool AcceptsUploads { get; set; }
 
-    /// <summary>Set only when listing a namespace: removed services with writable host paths but no pin.</summary>
+    /// <summary>Set only when listing a namespace: removed services that wrote to host paths without being pinned. They
+    /// may have left data on the nodes, so the client keeps their bind mounts instead of uploading files.</summary>
     public IReadOnlyList<string> RemovedWriters { get; set; } = [];
 }
 
@@ -47,7 +48,7 @@ public sealed record BoundPathDto
     /// <summary>Relative to the project folder; empty if unknown.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>Host name.</summary>
+    /// <summary>The host name of the node that the service is pinned to.</summary>
     public string Node { get; set; } = "";
 
     /// <summary>The node is the manager that sent this response.</summary>
@@ -59,10 +60,10 @@ public sealed record BoundPathDto
     public bool Confirmed { get; set; }
 }
 
-/// <summary>The nodes that have the paths of a request.</summary>
+/// <summary>The result of searching all nodes for some host paths.</summary>
 public sealed record PathNodesDto
 {
-    /// <summary>Host names.</summary>
+    /// <summary>The host names of the nodes that have all the paths.</summary>
     public IReadOnlyList<string> Nodes { get; set; } = [];
 
     /// <summary>The host names of the nodes where a path is missing or an empty folder.</summary>

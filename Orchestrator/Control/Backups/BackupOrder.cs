@@ -16,8 +16,9 @@ internal static class BackupOrder
     {
         var pending = new Lazy<HashSet<TaskId>>(() => TasksAwaitingBackup(state, group[0]));
         var stopped = group.SelectMany(run => TasksStoppedBy(state, run)).ToArray();
-        return new PrimaryLast(state, standby => !stopped.Contains(standby) && pending.Value.Contains(standby.Id))
-            .ReasonToWait(stopped);
+        return new PrimaryLast(state, MustGoFirst).ReasonToWait(stopped);
+
+        bool MustGoFirst(ServiceTask standby) => !stopped.Contains(standby) && pending.Value.Contains(standby.Id);
     }
 
     /// <summary>Tasks with an unfinished backup. Backups that stop a primary are skipped: they may wait too.</summary>
@@ -30,9 +31,9 @@ internal static class BackupOrder
 
     private static ServiceTask[] TasksStoppedBy(StateSnapshot state, BackupRun run)
     {
-        if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop)
+        if (run.IsRestore || SnapshotNames.KindOf(run) != SnapshotNames.Stop) // only a cold backup stops tasks
             return [];
-        var volumesOnNodes = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
-        return [.. volumesOnNodes.SelectMany(copy => VolumeLocks.UsersOf(state, copy))];
+        var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume); // several nodes may have the volume
+        return [.. copies.SelectMany(copy => VolumeLocks.UsersOf(state, copy))];
     }
 }

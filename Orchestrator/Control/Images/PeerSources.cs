@@ -36,11 +36,11 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             task.ServiceId == service.Id && state.SpecOf(task).Template.AllImages().Contains(image);
     }
 
-    /// <summary>The target of a volume move fetches the images before it has a task.</summary>
+    /// <summary>Whether the service's volumes are moving to the node, which then fetches the images early.</summary>
     private static bool IsVolumeMovingTo(StateSnapshot state, Node target, Service service, DateTimeOffset now) =>
         MoveRecords.AllIn(state).Where(move => !move.IsFinished && move.Target == target.Id)
             .SelectMany(move => new MoveGroup(state, MoveRecords.CopiesOn(state, move, move.Source), now).Services)
-            .Any(moved => moved.Id == service.Id);
+            .Any(volumeUser => volumeUser.Id == service.Id);
 
     /// <summary>The service, or one whose network or volumes it shares, has privileges on the host.</summary>
     private static bool HasHostAccess(StateSnapshot state, Service service) =>
@@ -53,7 +53,7 @@ public sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
     {
         var template = spec.Template.MapContainers(item => item with { Mounts = item.Mounts.RemoveAll(IsRemote) });
         return HostPermissions.Of(spec with { Template = template with { LogDriver = null } }, state, apiPort: null)
-            .Any(need => need.Kind != "host-port");
+            .Any(permission => permission.Kind != "host-port");
     }
 
     private static bool IsRemote(Mount mount) => mount.Volume?.Driver is { } driver

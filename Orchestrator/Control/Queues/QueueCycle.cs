@@ -4,19 +4,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>
-/// Orders the pending tasks of one scheduling pass when fair-share queues (one per namespace, as in Kueue) are enabled.
-/// Tasks that were nominated for a node by a preemption go first, then the replacement tasks of rolling updates, then
-/// batches from the queues by weighted dominant resource fairness. A queue that exceeds its guarantee is borrowing.
-/// A queue may also reserve one node for a large task, so that small tasks cannot starve it: see
-/// <see cref="NodeReservations"/>. A group is a range of identical tasks in the task array, and a batch is a slice of
-/// a group.</summary>
+/// <summary>Schedules one cycle's pending tasks if fair-share queues are enabled; <see cref="Place"/> gives the order.
+/// As in Kueue, each namespace is a queue, and a queue that exceeds its guaranteed resources is borrowing.</summary>
+/// <remarks>A group is a range of identical tasks in the task array, and a batch is a slice of a group. Each queue may
+/// reserve one node for a large task, the reservation's holder, so that small tasks cannot starve it.</remarks>
 internal sealed class QueueCycle
 {
-    /// <summary>
-    /// Every batch reads the service's placements again. To keep the cost linear, a batch has at least 1/32 as many
-    /// tasks as the earlier batches of its group together.
-    /// </summary>
+    /// <summary>Every batch reads the service's placements again. To keep the cost linear, a batch has at least 1/32 as
+    /// many tasks as the earlier batches of its group together.</summary>
     private const int BatchDivisor = 32;
 
     /// <summary>How long a replacement keeps the right to the capacity of the task that it replaces.</summary>
@@ -26,34 +21,34 @@ internal sealed class QueueCycle
     private readonly SchedulingCycle _cycle;
     private readonly ServiceTask[] _tasks;
     private readonly QueueShares _shares;
-    private readonly NodeReservations _holds;
+    private readonly NodeReservations _reservations;
     private readonly QueuePreemption _preemption;
     private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
-    private readonly Dictionary<QueueShare, TaskGroup> _reservingTasks = [];
+    private readonly Dictionary<QueueShare, TaskGroup> _holders = [];
 
-    /// <summary>Queues within their fair share, whose reserving tasks are scheduled before others borrow.</summary>
-    private readonly List<QueueShare> _entitledQueues = [];
+    /// <summary>The holders of these queues are scheduled before another queue may borrow.</summary>
+    private readonly List<QueueShare> _queuesWithinFairShare = [];
 
-    private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _waitingSince = [];
+    private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _pendingSince = [];
     private readonly Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> _requeueEvents;
 
-    /// <param name="groups">the groups of all waiting tasks, including those that this decision skips</param>
-    /// <param name="waiting">receives the events that the unplaced groups wait for</param>
+    /// <param name="groups">the groups of all pending tasks, including those that this cycle skips</param>
+    /// <param name="requeueEvents">receives the events that the unscheduled groups wait for</param>
     public QueueCycle(StateSnapshot state, SchedulingCycle cycle, ServiceTask[] tasks, List<TaskGroup> groups,
-        Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> waiting)
+        Dictionary<(ServiceId Service, ulong Revision), RequeueEvents> requeueEvents)
     {
-        (_state, _cycle, _tasks, _requeueEvents) = (state, cycle, tasks, waiting);
+        (_state, _cycle, _tasks, _requeueEvents) = (state, cycle, tasks, requeueEvents);
         _shares = new QueueShares(state, groups.Select(group => group.Request.Spec));
-        _holds = new NodeReservations(state, cycle, tasks);
-        _preemption = new QueuePreemption(state, cycle, _shares, _holds);
-        cycle.Blocked = [];
+        _reservations = new NodeReservations(state, cycle, tasks);
+        _preemption = new QueuePreemption(state, cycle, _shares, _reservations);
+        cycle.Blocked = []; // makes cycle.Place collect the tasks that do not fit, instead of preempting for them
     }
 
     private enum Category
     {
         Nominated,
         Replacing,
-        Reserving,
+        HoldsReservation,
         Queued,
     }
 
@@ -63,17 +58,21 @@ internal sealed class QueueCycle
         var (nominated, replacing) = (new List<TaskGroup>(), new List<TaskGroup>());
         foreach (var group in groups)
             Split(group, nominated, replacing);
-        // A nominated task may go to any node, but must not take capacity that a preemption freed for another task.
+        // 1. Tasks that an earlier preemption nominated for a node. Each may go to any node, but must not take the
+        // capacity that was freed for another one, so that capacity counts as allocated until its nominee's turn.
         nominated.ForEach(nominee => AdjustAllocation(nominee, +1));
         foreach (var nominee in nominated)
         {
             AdjustAllocation(nominee, -1);
             Schedule(nominee);
         }
+        // 2. The replacement tasks of rolling updates.
         replacing.ForEach(part => Schedule(part, isReplacement: true));
+        // 3. All other tasks, by weighted dominant resource fairness.
         PlaceByFairShare();
-        foreach (var queue in _reservingTasks.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
-            ScheduleReservingTask(queue);
+        // 4. The reservation holders that step 3 did not schedule.
+        foreach (var queue in _holders.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
+            ScheduleHolder(queue);
         if (_cycle.Preemptions.Deadline is { } deadline)
             _cycle.RequeueAt(deadline);
     }
@@ -83,14 +82,14 @@ internal sealed class QueueCycle
         var queue = _shares.Of(group.Request.Spec.Namespace);
         var members = _tasks[group.From..group.To];
         // The wait starts after the restart delay, so restart backoff also limits how often a failing task preempts.
-        _waitingSince[group.Key] = members.Min(Restarts.EarliestStartOf);
+        _pendingSince[group.Key] = members.Min(Restarts.EarliestStartOf);
         foreach (var (category, part) in SortByCategory(group, members))
             if (category == Category.Nominated)
                 nominated.AddRange(Enumerable.Range(part.From, part.To - part.From).Select(i => group.Slice(i, i + 1)));
             else if (category == Category.Replacing)
                 replacing.Add(part);
-            else if (category == Category.Reserving)
-                _reservingTasks.Add(queue, part);
+            else if (category == Category.HoldsReservation)
+                _holders.Add(queue, part);
             else if (_backlogs.TryGetValue(queue, out var backlog))
                 backlog.Enqueue(part);
             else
@@ -115,10 +114,10 @@ internal sealed class QueueCycle
 
     private Category CategoryOf(ServiceTask task, TaskGroup group)
     {
-        if (task.Nomination is { IsHold: false })
+        if (task.Nomination is { IsHold: false }) // a node reservation is stored as a nomination with IsHold
             return Category.Nominated;
-        if (_holds.HasReservation(task))
-            return Category.Reserving;
+        if (_reservations.HasReservation(task))
+            return Category.HoldsReservation;
         return ReplacesInUpdate(task, group) ? Category.Replacing : Category.Queued;
     }
 
@@ -136,71 +135,65 @@ internal sealed class QueueCycle
             .All(need => freed.Any(item => item.Resource == need.Resource && item.Amount >= need.Amount));
     }
 
-    /// <param name="sign">+1 counts the task in the usage of its nominated node; -1 undoes that</param>
+    /// <param name="sign">+1 counts the task as allocated on its nominated node; -1 undoes that</param>
     private void AdjustAllocation(TaskGroup nominee, int sign)
     {
         if (_cycle.Table.Find(_tasks[nominee.From].Nomination!.Node.Value) is not { } node)
             return;
         node.Allocated = node.Allocated.With(nominee.Request.Spec, allocation: null, sign);
-        _cycle.Table.ChangeLog.Add(node.Index);
+        _cycle.Table.ChangeLog.Add(node.Index); // tells the cached node rankings that this node has changed
     }
 
+    /// <summary>Repeatedly takes the queue with the lowest share, and schedules its next batch or a holder.</summary>
     private void PlaceByFairShare()
     {
-        _entitledQueues.AddRange(_reservingTasks.Keys.Where(queue => queue.WeightedShare <= _shares.FairWeightedShare)
+        _queuesWithinFairShare.AddRange(_holders.Keys.Where(queue => queue.WeightedShare <= _shares.FairWeightedShare)
             .OrderBy(queue => queue.Name, StringComparer.Ordinal));
-        var backlogs = new PriorityQueue<Backlog, BatchOrder>();
-        foreach (var (queue, groups) in _backlogs)
+        var heap = new PriorityQueue<Backlog, SortKey>();
+        foreach (var backlog in _backlogs.Select(pair => new Backlog(pair.Key, pair.Value)))
+            heap.Enqueue(backlog, backlog.Key());
+        while (heap.TryDequeue(out var backlog, out var key))
         {
-            var backlog = new Backlog(queue, groups);
-            backlogs.Enqueue(backlog, backlog.OrderAfter(0));
-        }
-        while (backlogs.TryDequeue(out var backlog, out var order))
-        {
-            // A node reservation may have raised the queue's share since it was enqueued. If so, only requeue it.
-            if (order == backlog.OrderAfter(0) && !TryScheduleReservingTask(backlog, order.Rank))
-                PlaceBatch(backlog, order.Rank, backlogs.TryPeek(out _, out var next) ? next : null);
+            var isKeyCurrent = key == backlog.Key(); // scheduling a holder may have raised the queue's share
+            if (isKeyCurrent && QueueWithDueHolder(backlog, key.Rank) is { } due)
+                ScheduleHolder(due);
+            else if (isKeyCurrent)
+                PlaceBatch(backlog, key.Rank, heap.TryPeek(out _, out var next) ? next : null);
             if (backlog.HasTasks)
-                backlogs.Enqueue(backlog, backlog.OrderAfter(0));
+                heap.Enqueue(backlog, backlog.Key());
         }
     }
 
-    /// <summary>Schedules a reserving task ahead of the backlog's next batch: the same queue's task unless it has a
-    /// lower priority, or else another queue's task if the batch would borrow.</summary>
-    /// <returns>whether a reserving task was scheduled</returns>
-    private bool TryScheduleReservingTask(Backlog backlog, QueueRank rank)
+    /// <summary>The queue whose holder goes before the backlog's next batch, or null. The backlog's own holder does
+    /// unless it has a lower priority. Another queue's holder does if the batch would borrow.</summary>
+    private QueueShare? QueueWithDueHolder(Backlog backlog, QueueRank rank)
     {
-        QueueShare? due = null;
-        if (_reservingTasks.TryGetValue(backlog.Queue, out var reserving)
-            && reserving.Priority.Level >= backlog.Head.Priority.Level)
-            due = backlog.Queue;
-        else if (rank.IsBorrowing && _entitledQueues.Count > 0)
-            due = _entitledQueues.FirstOrDefault(queue => queue != backlog.Queue);
-        if (due is not null)
-            ScheduleReservingTask(due);
-        return due is not null;
+        if (_holders.TryGetValue(backlog.Queue, out var holder) && holder.Priority.Level >= backlog.Head.Priority.Level)
+            return backlog.Queue;
+        return rank.IsBorrowing ? _queuesWithinFairShare.Find(queue => queue != backlog.Queue) : null;
     }
 
-    private void ScheduleReservingTask(QueueShare queue)
+    private void ScheduleHolder(QueueShare queue)
     {
-        _entitledQueues.Remove(queue);
-        _reservingTasks.Remove(queue, out var reserving);
-        Schedule(reserving);
+        _queuesWithinFairShare.Remove(queue);
+        _holders.Remove(queue, out var holder);
+        Schedule(holder);
     }
 
     /// <summary>Places the backlog's next tasks until another queue ranks first.</summary>
-    private void PlaceBatch(Backlog backlog, QueueRank rank, BatchOrder? nextQueueOrder)
+    private void PlaceBatch(Backlog backlog, QueueRank rank, SortKey? nextQueueKey)
     {
         var head = backlog.Head;
-        var count = Math.Min(head.To - head.From, Math.Max(1, head.SliceOffset / BatchDivisor));
-        while (head.From + count < head.To && StillRanksFirst(backlog.OrderAfter(count), rank, nextQueueOrder))
+        var (remaining, earlierTasks) = (head.To - head.From, head.SliceOffset);
+        var count = Math.Min(remaining, Math.Max(1, earlierTasks / BatchDivisor));
+        while (count < remaining && StillRanksFirst(backlog.Key(assumePlaced: count)))
             count++;
         var end = head.From + count;
         var hasReserved = Schedule(head.Slice(head.From, end));
         if (_cycle.IsPlaced(end - 1) || hasReserved)
             backlog.Advance(count);
         else if (_cycle.ReasonOf(end - 1) is not { } reason)
-            backlog.Advance(head.To - head.From); // the group waits for the rest of its stack
+            backlog.Advance(remaining); // not rejected, but delayed: more services of its stack may share its volumes
         else if (_tasks[head.From].PinnedNode is not null
             || _cycle.Volumes.AppliesTo(head.Request.Service, head.Request.Spec))
             backlog.Advance(count); // these tasks differ in their eligible nodes, so the next one may still fit
@@ -208,15 +201,15 @@ internal sealed class QueueCycle
         {
             for (var at = end; at < head.To; at++) // the remaining tasks are identical, so they cannot fit either
                 _cycle.Reject(at, reason);
-            backlog.Advance(head.To - head.From);
+            backlog.Advance(remaining);
         }
+
+        bool StillRanksFirst(SortKey key) =>
+            key.Rank.IsBorrowing == rank.IsBorrowing && (nextQueueKey is not { } other || key.CompareTo(other) < 0);
     }
 
-    private static bool StillRanksFirst(BatchOrder order, QueueRank rank, BatchOrder? nextQueueOrder) =>
-        order.Rank.IsBorrowing == rank.IsBorrowing && (nextQueueOrder is not { } other || order.CompareTo(other) < 0);
-
-    /// <summary>Places the tasks. A task that does not fit may claim capacity by preemption or reservation.</summary>
-    /// <returns>whether capacity was claimed for the last task that did not fit</returns>
+    /// <summary>Places the tasks. For a task that does not fit, tries preemption or a node reservation.</summary>
+    /// <returns>whether capacity was reserved for the last task that did not fit</returns>
     private bool Schedule(TaskGroup batch, bool isReplacement = false)
     {
         var (queue, requested) = (_shares.Of(batch.Request.Spec.Namespace), ResourceAmount.Of(batch.Request.Spec));
@@ -225,7 +218,7 @@ internal sealed class QueueCycle
             if (_cycle.IsPlaced(at))
             {
                 queue.Admit(requested, 1);
-                _holds.Release(_tasks[at]);
+                _reservations.Release(_tasks[at]);
             }
             else if (_tasks[at].Nomination is not null)
                 events = RequeueEvents.All;
@@ -233,29 +226,25 @@ internal sealed class QueueCycle
         if (events != RequeueEvents.None)
             _requeueEvents[batch.Key] = _requeueEvents.GetValueOrDefault(batch.Key)
                 | (events.HasFlag(RequeueEvents.TaskEnds) ? RequeueEvents.All : events);
-        return ReserveForBlocked(batch, queue, requested, isReplacement);
-    }
-
-    private bool ReserveForBlocked(
-        TaskGroup batch, QueueShare queue, ImmutableArray<ResourceAmount> requested, bool isReplacement)
-    {
         var isReserved = false;
         foreach (var blocked in _cycle.Blocked!)
             isReserved = _preemption.Resolve(
-                new PendingGroup(blocked.Preemptor, queue, requested, _waitingSince[batch.Key])
+                new PendingGroup(blocked.Preemptor, queue, requested, _pendingSince[batch.Key])
                     { IsReplacement = isReplacement },
                 blocked);
         _cycle.Blocked.Clear();
         return isReserved;
     }
 
+    /// <param name="Rank">the queue's share, and whether it borrows; the lowest goes first</param>
     /// <param name="Since">when the backlog's next group began to wait, in ticks</param>
     /// <param name="From">the index of that group's next task, as a tie-breaker</param>
-    private readonly record struct BatchOrder(QueueRank Rank, long Since, int From) : IComparable<BatchOrder>
+    private readonly record struct SortKey(QueueRank Rank, long Since, int From) : IComparable<SortKey>
     {
-        public int CompareTo(BatchOrder other) => (Rank, Since, From).CompareTo((other.Rank, other.Since, other.From));
+        public int CompareTo(SortKey other) => (Rank, Since, From).CompareTo((other.Rank, other.Since, other.From));
     }
 
+    /// <summary>The pending groups of one queue. <see cref="Head"/> is the rest of the first group.</summary>
     private sealed class Backlog
     {
         private readonly Queue<TaskGroup> _groups;
@@ -273,8 +262,8 @@ internal sealed class QueueCycle
 
         public bool HasTasks => Head.From < Head.To;
 
-        /// <param name="earlier">the number of tasks of <see cref="Head"/> to count as already placed</param>
-        public BatchOrder OrderAfter(int earlier) => new(Queue.RankFor(_requested, earlier), Head.PendingSince, Head.From);
+        public SortKey Key(int assumePlaced = 0) =>
+            new(Queue.RankFor(_requested, assumePlaced), Head.PendingSince, Head.From);
 
         public void Advance(int tasks)
         {

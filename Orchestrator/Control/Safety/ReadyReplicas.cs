@@ -15,7 +15,7 @@ internal sealed class ReadyReplicas
         foreach (var task in state.TasksOf(service.Id).Values)
         {
             var isDesired = task.Desired <= TaskState.Complete; // the higher desired states tell the task to stop
-            if (!isDesired && !IsDrainedWithData(state, task) && !IsEvictedGlobalTask(state, task))
+            if (!isDesired && !IsDrainedGlobalTaskWithData(state, task) && !IsEvictedGlobalTask(state, task))
                 continue;
             slots.Add(task.SlotKey);
             // The status of a task on an unresponsive node may be outdated.
@@ -54,11 +54,11 @@ internal sealed class ReadyReplicas
     /// <summary>A global task evicted by an update or a constraint counts as unavailable until it has ended.</summary>
     private static bool IsEvictedGlobalTask(StateSnapshot state, ServiceTask task) =>
         task is { PinnedNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
-        && RollingUpdate.IsStopping(state, task);
+        && RollingUpdate.IsStopping(state, task); // only the tasks of global services have a PinnedNode
 
-    /// <summary>A global service normally needs no task on a drained node. If the task's data is pinned to that node,
-    /// its replica counts as unavailable.</summary>
-    private static bool IsDrainedWithData(StateSnapshot state, ServiceTask task) => task.PinnedNode is { } node
-        && state.Node(node) is { Spec.Availability: Availability.Drain }
+    /// <summary>A global service normally needs no task on a drained node. But if the task has local data that
+    /// cannot fail over to another node, its replica counts as unavailable.</summary>
+    private static bool IsDrainedGlobalTaskWithData(StateSnapshot state, ServiceTask task) =>
+        task.PinnedNode is { } node && state.Node(node) is { Spec.Availability: Availability.Drain }
         && DisruptionCheck.HasBudget(state, task) && VolumeFailover.IsPinnedByData(state, task);
 }

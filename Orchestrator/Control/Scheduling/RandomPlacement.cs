@@ -1,6 +1,7 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Places tasks uniformly at random on the eligible nodes that violate the fewest soft constraints.</summary>
+/// <param name="group">the scheduling state of the identical tasks to place</param>
 internal sealed class RandomPlacement(TaskGroupContext group, CandidateTable table, ulong seed)
 {
     private List<Candidate> _bestNodes = [];
@@ -17,9 +18,9 @@ internal sealed class RandomPlacement(TaskGroupContext group, CandidateTable tab
             var drawn = _bestNodes[at];
             if (NodeFilters.All.PassAll(group, drawn))
             {
-                table.ChangeLog.Add(drawn.Index);
-                // The placement has changed the ranks of other nodes.
-                if (group.Place(drawn).Count > 0)
+                table.ChangeLog.Add(drawn.Index); // tells the cached node rankings that this node has changed
+                var rerankedNodes = group.Place(drawn);
+                if (rerankedNodes.Count > 0)
                     _bestNodes.Clear();
                 return drawn;
             }

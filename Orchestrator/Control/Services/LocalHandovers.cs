@@ -3,10 +3,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Finds replacement tasks that a node may start as soon as the old task on that node has stopped, without waiting for
-/// the managers; see <see cref="ServiceTask.StartsAfter"/>. Pure; one instance for each decision.
-/// </summary>
+/// <summary>Finds replacement tasks that a node may start as soon as their old task on that node has stopped, without
+/// waiting for the managers (<see cref="ServiceTask.StartsAfter"/>). Pure; one instance for each decision.</summary>
 internal sealed class LocalHandovers(TaskPlan plan)
 {
     private ILookup<TaskSlot, ServiceTask> Unfinished => field ??=
@@ -22,11 +20,12 @@ internal sealed class LocalHandovers(TaskPlan plan)
         var state = plan.State;
         if (task is not { Run: 0, Status.State: TaskState.Ready, NodeId: { } id }) // only jobs have a run number
             return null;
+        // Handovers need version 0.4 on the managers and on the node. DataSafety is that version's feature gate.
         var isSupported = state.Format >= Formats.DataSafety && state.Node(id) is { IsDown: false } node
-            && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety); // version 0.4 or later
+            && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
         if (!isSupported || ServiceOptions.Exclusive.Of(state.SpecOf(task)))
             return null;
         var others = Unfinished[task.SlotKey].Where(other => other.Id != task.Id).ToArray();
-        return others is [{ Desired: > TaskState.Complete } old] && old.NodeId == id ? old : null;
+        return others is [{ Desired: > TaskState.Complete } stopping] && stopping.NodeId == id ? stopping : null;
     }
 }

@@ -12,7 +12,7 @@ public static class IgnoredHostAccess
     /// <inheritdoc cref="Cluster.HostAccessIgnoredUntil"/>
     public static DateTimeOffset? Until(StateSnapshot state)
     {
-        if (state.Format >= Formats.DataSafety) // since version 0.4, the cluster stores the cutoff time
+        if (state.Format >= Formats.DataSafety) // the state format of version 0.4 stores the cutoff time
             return state.Cluster?.HostAccessIgnoredUntil;
         // In a cluster that started on 0.1 or 0.2, any service may be that old. The upgrade to 0.3 added this label.
         var wasUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
@@ -21,8 +21,8 @@ public static class IgnoredHostAccess
             : null;
     }
 
-    /// <param name="requested">the host access that the service's Compose file requests</param>
-    /// <returns>the access that is still ignored; none for a newer service, or once a node allows it</returns>
+    /// <param name="requested">the host access in the service's Compose file, as the capabilities that it needs</param>
+    /// <returns>the requested access that the service lacks; none if it is newer, or once a node allows it</returns>
     public static AgentCapabilities Of(StateSnapshot state, Service service, AgentCapabilities requested)
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)
@@ -32,5 +32,5 @@ public static class IgnoredHostAccess
         return isAllowed ? AgentCapabilities.None : requested & ~HostAccessSetting.RequiredBy(service.Spec.Labels);
     }
 
-    private static bool SupportsHostAccess(StateSnapshot state) => state.Format >= Formats.Teams; // added in 0.3
+    private static bool SupportsHostAccess(StateSnapshot state) => state.Format >= Formats.Teams; // version 0.3
 }

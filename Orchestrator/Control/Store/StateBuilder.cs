@@ -15,8 +15,8 @@ internal sealed class StateBuilder
 
     private readonly SortedMapBuilder<string> _names;
     private readonly GroupedMapBuilder<Volume> _volumesByNode;
-    private readonly IndexBuilder _indexEntries;
-    private readonly ServiceObjectIndex _byService;
+    private readonly IndexBuilder _indexEntries; // unique keys, such as ports, and references between objects
+    private readonly ServiceObjectIndex _byService; // each service's revisions and tasks
     private readonly TaskTable _tasks;
     private TaskStatus? _lastStatus;
 
@@ -33,6 +33,7 @@ internal sealed class StateBuilder
         _tasks = new TaskTable(state, _byService);
     }
 
+    /// <summary>The version of the state's format. <see cref="Formats"/> names the first one of each feature.</summary>
     public int Format { get; set; }
 
     public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
@@ -52,7 +53,7 @@ internal sealed class StateBuilder
         if (old?.UniqueName != value.UniqueName && !TryRename(table, old, value))
             return new Rejection(RefusalKind.NameTaken, $"{table}/{value.UniqueName}");
         if (_indexEntries.Replace(old, value) is { } taken)
-            return new Rejection(RefusalKind.Stale, taken);
+            return new Rejection(RefusalKind.Stale, taken); // the caller reads the state again, and retries
         if (value is ServiceTask task)
             return PutTask((ServiceTask?)old, task, meta ?? task.Meta);
         if (meta is not null)
@@ -60,7 +61,13 @@ internal sealed class StateBuilder
         Writable(table).Put(value);
         _tasks.AddAllocation(old as StandaloneContainer, -1);
         _tasks.AddAllocation(value as StandaloneContainer, +1);
-        AddToIndexes(value);
+        if (value is Volume volume)
+            VolumesOnNodeOf(volume)[volume.Key] = volume;
+        else if (value is ServiceRevision revision)
+        {
+            var objects = _byService[revision.ServiceId];
+            objects.Revisions = objects.Revisions.With(revision);
+        }
         return null;
     }
 
@@ -81,7 +88,7 @@ internal sealed class StateBuilder
                 && Routes().PublishersOf(next ?? GatewayPlacement.Default).Any(),
             _ => false,
         };
-        return conflicts ? new Rejection(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;
+        return conflicts ? new(RefusalKind.Stale, $"the routes of {Change.TableOf(value)}/{value.Key}") : null;
 
         RouteIndex Routes() => new(_indexEntries.ToImmutable(), Find);
 
@@ -115,7 +122,13 @@ internal sealed class StateBuilder
         else
             Writable(table).Remove(stored.Key);
         _tasks.AddAllocation(stored as StandaloneContainer, -1);
-        RemoveFromIndexes(stored);
+        if (stored is Volume volume)
+            VolumesOnNodeOf(volume).Remove(volume.Key);
+        else if (stored is ServiceRevision revision)
+        {
+            var objects = _byService[revision.ServiceId];
+            objects.Revisions = objects.Revisions.Without(revision.Number);
+        }
         return null;
     }
 
@@ -131,8 +144,8 @@ internal sealed class StateBuilder
         ByNode = _tasks.ByNode,
         Unscheduled = _tasks.Unscheduled,
         DependentTasks = _tasks.DependentTasks,
-        Allocated = _tasks.Allocated,
-        Reservations = _tasks.Reservations,
+        Allocated = _tasks.Allocated, // reserved resources by node
+        Reservations = _tasks.Reservations, // reserved resources by namespace
     };
 
     private ImmutableArray<object> BuildTables()
@@ -181,38 +194,17 @@ internal sealed class StateBuilder
 
     private bool IsReferenced(IStoreObject stored)
     {
-        if (stored is ServiceRevision revision && IsUsed(revision))
+        if (stored is ServiceRevision revision
+            && _byService[revision.ServiceId].Tasks.Values.Any(task => task.Revision == revision.Number))
             return true;
         var isUsedByDomain = Format >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
             && _indexEntries.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
-        // The claim table also indexes references: each object that refers to this one has a key with this prefix.
-        return isUsedByDomain || (IndexKey.DeletionBlockingPrefixOf(stored) is { } prefix && _indexEntries.HasAny(prefix));
+        // Each object that refers to this one has an index key with this prefix.
+        return isUsedByDomain
+            || (IndexKey.DeletionBlockingPrefixOf(stored) is { } prefix && _indexEntries.HasAny(prefix));
     }
 
-    private bool IsUsed(ServiceRevision revision) =>
-        _byService[revision.ServiceId].Tasks.Values.Any(task => task.Revision == revision.Number);
-
-    private void AddToIndexes(IStoreObject value)
-    {
-        if (value is Volume volume)
-            _volumesByNode.Open(volume.NodeId.Value)[volume.Key] = volume;
-        else if (value is ServiceRevision revision)
-        {
-            var objects = _byService[revision.ServiceId];
-            objects.Revisions = objects.Revisions.With(revision);
-        }
-    }
-
-    private void RemoveFromIndexes(IStoreObject value)
-    {
-        if (value is Volume volume)
-            _volumesByNode.Open(volume.NodeId.Value).Remove(volume.Key);
-        else if (value is ServiceRevision revision)
-        {
-            var objects = _byService[revision.ServiceId];
-            objects.Revisions = objects.Revisions.Without(revision.Number);
-        }
-    }
+    private SortedMapBuilder<Volume> VolumesOnNodeOf(Volume volume) => _volumesByNode.Open(volume.NodeId.Value);
 
     /// <returns>false if another object has the new name</returns>
     private bool TryRename(Table table, IStoreObject? old, IStoreObject value)

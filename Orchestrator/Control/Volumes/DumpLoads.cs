@@ -4,28 +4,32 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Restores a database dump into a new, empty copy of a volume on a node. Only a running database can load a
-/// dump, so the cutover to the new copy happens before the load. Pure.</summary>
+/// dump, so the replicas (<c>Slots</c>) switch to the new copy before the load. Pure.</summary>
 /// <remarks>During the load, both copies are locked, and the tasks on the new copy are isolated from traffic. The
-/// earlier copy is stale: it is kept for a rollback, but not mounted. Generation numbers identify the newest copy.
-/// Nodes store them beside the data, except during a load.</remarks>
+/// earlier copy is stale: it is kept for a rollback, but not mounted.
+/// A copy's generation lets a cluster that was restored from a backup find the newest copy: nodes store it beside the
+/// data (except during a load) and report it. The active copy with the highest one wins. <c>Put</c> raises it if a copy
+/// becomes active or stale. <c>PutKeepingGeneration</c> does not, and <c>StoredGeneration</c> sets its value.</remarks>
 public static class DumpLoads
 {
-    /// <summary>Moves the replicas to the new copy. The earlier copy keeps its generation, so that it does not look
-    /// newer after a failed load.</summary>
+    /// <summary>Switches the replicas to the new copy. The earlier copy keeps its generation, so that it does not
+    /// count as newer if the load fails and it is used again.</summary>
     /// <param name="target">the new copy, from <see cref="VolumeCutover.Begin"/></param>
     /// <param name="earlier">the copy to replace; null if the volume has no copy yet</param>
     /// <param name="isCreated">false if the Docker volume does not exist yet, so that the first task creates it</param>
     internal static void Begin(VolumeChangeSet changeSet, Volume target, Volume? earlier, bool isCreated)
     {
         var volumeLock = target.Lock! with { IsLoading = true };
-        var loading = VolumeCutover.Complete(changeSet, target, earlier is null ? [] : [earlier]);
-        changeSet.Put(loading with { Lock = volumeLock, IsCreated = isCreated, IsLabelled = isCreated });
+        var activated = VolumeCutover.Complete(changeSet, target, earlier is null ? [] : [earlier]);
+        // The cutover has unlocked both copies, so lock them again. A volume gets its Docker label when it is created.
+        changeSet.Put(activated with { Lock = volumeLock, IsCreated = isCreated, IsLabelled = isCreated });
         if (earlier is not null)
             changeSet.PutKeepingGeneration(
                 earlier with { IsStale = true, Slots = [], Lock = volumeLock, StoredGeneration = earlier.Generation });
     }
 
-    /// <summary>Makes the cutover final, and ends the isolation of the tasks that wait for no other dump.</summary>
+    /// <summary>Makes the switch final after a successful load, and ends the isolation. Both copies get a new
+    /// generation, so that their nodes record the switch. The loaded copy gets the higher one.</summary>
     /// <returns>changes for the transaction that releases the locks</returns>
     internal static IEnumerable<Change> Complete(
         StateSnapshot state, VolumeChangeSet changeSet, Volume loaded, DateTimeOffset now)
@@ -36,10 +40,12 @@ public static class DumpLoads
         return EndIsolation(state, loaded, now);
     }
 
-    /// <summary>Rolls back to the earlier copy, deletes the new one, and evicts its still isolated tasks.</summary>
-    /// <returns>changes to commit in one transaction with the volume changes in the draft</returns>
-    internal static IEnumerable<Change> Undo(StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
+    /// <summary>Rolls back to the earlier copy, and evicts the new copy's tasks that are still isolated.</summary>
+    /// <returns>changes to commit in one transaction with the change set</returns>
+    internal static IEnumerable<Change> Undo(
+        StateSnapshot state, VolumeChangeSet changeSet, Volume loading, DateTimeOffset now)
     {
+        // Releasing the lock of an incomplete copy deletes that copy.
         VolumeLocks.Release(changeSet, loading with { IsStale = true, IsIncomplete = true, Slots = [] });
         if (EarlierCopyOf(changeSet, loading) is { } earlier)
             changeSet.PutKeepingGeneration(earlier with { IsStale = false, Slots = loading.Slots, Lock = null });
@@ -47,7 +53,7 @@ public static class DumpLoads
     }
 
     /// <summary>Rolls back unfinished loads after the cluster state was restored from a backup. A load may have
-    /// succeeded since, so both copies get the lowest generation, which lets the nodes' reports decide.</summary>
+    /// succeeded since, so both copies get the lowest generation, 1: any generation that a node reports wins.</summary>
     public static IEnumerable<Change> UndoUnfinished(StateSnapshot state)
     {
         var loading = state.Volumes.Values.Where(IsLoading).ToArray();
@@ -74,17 +80,19 @@ public static class DumpLoads
         && state.Node(task.NodeId!.Value) is { Description.RunsContainers: true }
         && (state.SpecOf(task).Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Host);
 
+    /// <summary>The isolated tasks that mount the copy, except those that have ended or are being replaced.</summary>
     public static IEnumerable<ServiceTask> IsolatedUsersOf(StateSnapshot state, Volume copy) =>
         VolumeLocks.UsersOf(state, copy).Where(task => task.IsIsolated && Suspensions.KeepsSlot(task));
 
-    /// <summary>Jobs, read-only users and dependent services must not start during a load, as isolation only blocks
-    /// traffic. Returns the loading copy that the task must wait for, or null.</summary>
+    /// <summary>The loading copy that the task must wait for, or null. Isolation only blocks traffic, so jobs, tasks
+    /// that mount the copy read-only and dependent services must not start during a load.</summary>
     internal static Volume? LoadAwaitedBy(
         StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, ImmutableArray<VolumeMount> mounts)
     {
         var isJob = task.Run > 0;
         var loading = mounts.Select(mount => changeSet.CopiesOf(mount.Name).FirstOrDefault(IsLoading)).OfType<Volume>();
-        return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts)) ?? DependencyLoad(state, changeSet, task);
+        return loading.FirstOrDefault(copy => isJob || !IsWritable(copy, mounts))
+            ?? DependencyLoad(state, changeSet, task);
     }
 
     /// <summary>Finds a loading copy of a service whose network or volumes the task shares.</summary>
@@ -102,7 +110,8 @@ public static class DumpLoads
     public static bool IsWritable(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
-    /// <summary>Lets the tasks receive traffic. A task that started without its host ports is replaced.</summary>
+    /// <summary>Lets the tasks that wait for no other load receive traffic. A task that started without its host ports
+    /// is replaced, regardless of the disruption budget.</summary>
     private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();

@@ -6,11 +6,9 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Enforces a single writer for each mount source (a volume or host path): a task does not start while a predecessor
-/// may still run. A predecessor is an earlier task of the same slot (replica), or a task that writes to an overlapping
-/// source and belongs to a removed slot, a removed service or an exclusive one-off job (<c>exec --new</c>).
-/// </summary>
+/// <summary>Delays a task's start while a predecessor may still write to its mount sources (volumes or host paths).
+/// A predecessor is an earlier task of the same slot (replica), or a task that writes to an overlapping source and
+/// belongs to a removed slot, a removed service or an exclusive one-off job (<c>exec --new</c>).</summary>
 public sealed class WriterGate
 {
     private readonly StateSnapshot _state;
@@ -51,7 +49,8 @@ public sealed class WriterGate
             && gate.SourcesOf(task).Any(other => MountSources.Overlap(source, other)));
     }
 
-    /// <returns>a predecessor whose node is reachable, or may not have fenced it yet; null if there is none</returns>
+    /// <returns>a predecessor that may still write; null if there is none</returns>
+    /// <remarks>A task on a lost node counts only if it must never run twice and may not have stopped yet.</remarks>
     public ServiceTask? PredecessorOf(ServiceTask task, ServiceTask? awaited = null) => _liveBySlot[task.SlotKey]
         .Where(old => old.Id != task.Id && old.Id != awaited?.Id).Concat(ConflictingWriters(task))
         .FirstOrDefault(old => !NodeEviction.IsNodeLost(_state, old) || NodeEviction.MayStillRun(_state, old));
@@ -64,8 +63,8 @@ public sealed class WriterGate
         where Conflicts(task, old, isShared: _sourcesInUse.Contains(source) || _sourcesInUse.Contains(writers.Key))
         select old;
 
-    /// <summary>Whether the task must wait for the old writer. Some concurrent writers are tolerated, because one hung
-    /// Docker engine must not block a service on all nodes.</summary>
+    /// <summary>Whether the task must wait for the old writer. One hung Docker engine must not block a service on all
+    /// nodes, so a shared source blocks the task only if another service's writer is on the task's node.</summary>
     /// <param name="isShared">whether running tasks of the service already write to the source</param>
     private static bool Conflicts(ServiceTask task, ServiceTask old, bool isShared)
     {
@@ -76,7 +75,8 @@ public sealed class WriterGate
         return isSameNode || (!isShared && !areBothGlobal);
     }
 
-    /// <remarks>True even for the pending task of a removed service, because it may still be scheduled.</remarks>
+    /// <summary>The task is allowed to start and has not ended. This includes a removed service's pending task, because
+    /// it may still be scheduled.</summary>
     public static bool MayRun(ServiceTask task) => task.MayStart && !task.Status.State.IsTerminal();
 
     /// <summary>The possible predecessors that do not belong to one of the service's active slots.</summary>
@@ -86,12 +86,12 @@ public sealed class WriterGate
         var slots = active.Select(task => task.SlotKey).ToHashSet();
         return tasks.Where(task => !slots.Contains(task.SlotKey))
             .Concat(TasksOfRemovedServices(state.AllNamespaces)) // all namespaces share the host's paths
-            .Concat(tasks.Take(1).SelectMany(task => TasksOfExclusiveOneOffs(state, task.ServiceId)))
+            .Concat(tasks.IsEmpty ? [] : TasksOfExclusiveOneOffs(state, tasks[0].ServiceId))
             .Where(MayRun);
     }
 
     private static IEnumerable<ServiceTask> TasksOfRemovedServices(StateSnapshot state) =>
-        state.ByService.Count == state.Services.Count
+        state.ByService.Count == state.Services.Count // fast path: no removed service is left in the task index
             ? []
             : state.ServicesWithHistory.Where(id => !state.Services.ContainsKey(id))
                 .SelectMany(id => state.TasksOf(new ServiceId(id)).Values);

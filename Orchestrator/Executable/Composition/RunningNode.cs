@@ -103,6 +103,7 @@ internal sealed class RunningNode : IAsyncDisposable
             AttachSocket = Path.Combine(context.Paths.Networks, HelperOptions.AttachSocketFile),
             NodeRemoved = events.Removed,
             Encryption = context.Encryption,
+            // In a CA rotation, a manager trusts new root certificates only once its Raft snapshot has them.
             MayTrust = roots => running?.Manager?.Replica.Keys.HasStored(roots) ?? true,
             SaveIdentity = events.SaveIdentity,
             IdentityChanged = events.IdentityChanged,
@@ -124,7 +125,7 @@ internal sealed class RunningNode : IAsyncDisposable
         running._loops.Start("networks", network.RunAsync);
         running._loops.Start("agent", async ct =>
         {
-            await network.WaitForKeyAsync(ct);
+            await network.WaitForKeyAsync(ct); // the agent's first report must include the WireGuard key
             await agent.RunAsync(ct);
         });
         return running;
@@ -137,12 +138,10 @@ internal sealed class RunningNode : IAsyncDisposable
         {
             ReadSecret = context.Encryption.ReadFile, WriteSecret = context.Encryption.WriteFile,
         };
-        return new NodeNetwork(
-            state.Runtime == RuntimeFactory.Process
-                ? settings with { Plugin = "" }
-                : settings with { EngineBootTime = TimeSpan.FromMinutes(2) },
-            context.Time,
-            context.Logging);
+        var runtimeSettings = state.Runtime == RuntimeFactory.Process
+            ? settings with { Plugin = "" } // no Docker engine, so no network driver plugin
+            : settings with { EngineBootTime = TimeSpan.FromMinutes(2) }; // Docker may start this long after boot
+        return new NodeNetwork(runtimeSettings, context.Time, context.Logging);
     }
 
     /// <summary>Removes all cluster networks from this host when it leaves, after its tasks are gone.</summary>

@@ -9,7 +9,8 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>Keeps the node's description current, and flags the node while the runtime is down or hung.</summary>
+/// <summary>Keeps the node's description current, and flags the node while its container runtime (the Docker engine or
+/// the process runtime) is down or hung.</summary>
 internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage storage, EngineEvents events)
 {
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(10);
@@ -151,18 +152,19 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         }
     }
 
-    /// <summary>Adds the agent's options, and its abilities: the feature flags that managers check.</summary>
+    /// <summary>Adds the agent's options, and the capability flags that managers check to use a feature.</summary>
     private static NodeDescription WithAgentSettings(NodeDescription reported, AgentContext agent) => reported with
     {
         Hostname = agent.Options.Hostname,
         EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
-        Capabilities = OptionRules.SupportedCapabilities | AgentCapabilities.Conditions | AgentCapabilities.MultiTenancy // namespaces
-            | AgentCapabilities.ServiceNames | AgentCapabilities.VolumeTransfers | AgentCapabilities.Plugins
-            | AgentCapabilities.CaRotation | AgentCapabilities.UsageReports | AgentCapabilities.SecretDrivers
-            | AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores | AgentCapabilities.OneOffs
-            | AgentCapabilities.NoNewPrivileges | (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
+        Capabilities = OptionRules.SupportedCapabilities | AgentCapabilities.OneOffs // OneOffs is for exec --new
+            | AgentCapabilities.Conditions | AgentCapabilities.MultiTenancy | AgentCapabilities.ServiceNames
+            | AgentCapabilities.VolumeTransfers | AgentCapabilities.Plugins | AgentCapabilities.CaRotation
+            | AgentCapabilities.UsageReports | AgentCapabilities.SecretDrivers | AgentCapabilities.NoNewPrivileges
+            | AgentCapabilities.DataSafety | AgentCapabilities.SafeRestores // backup and restore safeguards
+            | (agent.Runtime is IVolumeRuntime ? AgentCapabilities.Volumes : 0)
             | (agent.Files.IsAvailable ? AgentCapabilities.TaskFiles : 0) | PrivilegePolicy.Allowed(agent),
     };
 
@@ -183,7 +185,6 @@ internal sealed record EngineEvents
 {
     public required Action Changed { get; init; }
 
-    /// <summary>The runtime responds again after an outage.</summary>
     public required Action Recovered { get; init; }
 
     /// <summary>Called after each request to which the runtime did not respond.</summary>

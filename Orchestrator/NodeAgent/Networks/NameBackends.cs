@@ -2,7 +2,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Finds the backends (endpoints) of a service name, which is like a Kubernetes Service. Pure.</summary>
+/// <summary>Finds the endpoints of a <see cref="RoutedName"/>: a DNS name that selects tasks, like a Kubernetes
+/// Service. Each of its selectors names a whole service (<c>db</c>) or one slot of it (<c>db.2</c>). Pure.</summary>
 internal sealed class NameBackends(NetworkView view)
 {
     private readonly ILookup<string, RoutedService> _services = view.Services.Values.ToLookup(
@@ -10,33 +11,34 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>Skips entries for a single replica, such as <c>db.2</c>: the mesh routes to whole services.</summary>
-    public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
-        name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
+    /// <summary>Skips the selectors of one slot, because the service mesh routes to whole services.</summary>
+    public IEnumerable<RoutedService> ServicesOf(RoutedName dnsName) => dnsName.Spec.Services
+        .Where(selector => !SlotTargets.HasSlot(selector)).SelectMany(selector => Find(dnsName, selector));
 
-    /// <summary>The tasks that the name selects and that have an address on its network, ready or not.</summary>
-    public IEnumerable<NameBackend> TasksOf(RoutedName name) =>
-        from entries in name.Spec.Services.GroupBy(SlotTargets.ServiceOf, StringComparer.OrdinalIgnoreCase)
-        from service in Find(name, entries.Key)
+    /// <summary>The selected tasks that have an address on the DNS name's network, ready or not.</summary>
+    public IEnumerable<NameBackend> TasksOf(RoutedName dnsName) =>
+        from selectors in dnsName.Spec.Services.GroupBy(SlotTargets.ServiceOf, StringComparer.OrdinalIgnoreCase)
+        from service in Find(dnsName, selectors.Key)
         from task in _tasks[service.Id]
-        where entries.Any(entry => !SlotTargets.HasSlot(entry) || SlotTargets.Includes(entry, task.Name))
+        where selectors.Any(selector => !SlotTargets.HasSlot(selector) || SlotTargets.Includes(selector, task.Name))
         from address in task.Addresses
-        where address.Network == name.Spec.Network
-        select new NameBackend(service, task, address, task.IsReady || (name.Spec.PublishNotReady && task.IsDesired));
+        where address.Network == dnsName.Spec.Network
+        let getsTraffic = task.IsReady || (dnsName.Spec.PublishNotReady && task.IsDesired) // desired: not terminating
+        select new NameBackend(service, task, address, getsTraffic);
 
-    /// <summary>The name's ports that the HTTP service mesh proxies to this service.</summary>
-    public static IEnumerable<MappedPort> MeshPortsOf(RoutedName name, RoutedService service)
+    /// <summary>The DNS name's ports that the HTTP service mesh proxies to this service.</summary>
+    public static IEnumerable<MappedPort> MeshPortsOf(RoutedName dnsName, RoutedService service)
     {
         var mesh = service.Http?.MeshPorts ?? [];
-        return name.Spec.Ports.IsEmpty
+        return dnsName.Spec.Ports.IsEmpty
             ? mesh.Select(port => new MappedPort { Port = port, TargetPort = port })
-            : name.Spec.Ports.Where(port => port.Protocol == PortProtocol.Tcp && mesh.Contains(port.TargetPort));
+            : dnsName.Spec.Ports.Where(port => port.Protocol == PortProtocol.Tcp && mesh.Contains(port.TargetPort));
     }
 
-    private IEnumerable<RoutedService> Find(RoutedName name, string listed) =>
-        _services[Namespaces.Qualify(name.Namespace, listed)]
-            .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == name.Spec.Network));
+    private IEnumerable<RoutedService> Find(RoutedName dnsName, string serviceName) =>
+        _services[Namespaces.Qualify(dnsName.Namespace, serviceName)]
+            .Where(service => service.Endpoints.Any(endpoint => endpoint.Network == dnsName.Spec.Network));
 }
 
-/// <param name="IsPublished">the task may receive new connections</param>
+/// <param name="IsPublished">the task is a published endpoint, so it may receive new connections</param>
 internal sealed record NameBackend(RoutedService Service, RoutedTask Task, NetworkAddress Address, bool IsPublished);

@@ -10,16 +10,15 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>
-/// This host's data plane, like kube-proxy plus a CNI plugin. It programs the kernel from the agent's tasks and from
-/// the view, its cache of the cluster's network state. Managers send numbered updates (<see cref="NetworkUpdate"/>), each
-/// a full sync or a delta. The configuration keeps working while the daemon is down.
-/// </summary>
-/// <remarks>
-/// It runs four loops. The apply loop programs routes; connections depend on it, so it never waits for the disk or a
-/// slow program. The proxy loop passes the applied state to the proxy, and then acknowledges it. The maintenance loop
-/// does the slow work. The last loop probes other nodes. The "router" is the network namespace for overlay traffic.
-/// </remarks>
+/// <summary>This host's data plane, like kube-proxy plus a CNI plugin. It programs the kernel from the agent's tasks
+/// and from the view, its cache of the cluster's network state. The configuration keeps working while the daemon is
+/// down. The "router" is the network namespace for overlay traffic.</summary>
+/// <remarks>Managers send versioned updates, each a full sync or a delta. An update passes through these steps:
+/// 1. <see cref="Receive"/> merges it into the view.
+/// 2. The apply loop programs the kernel. Connections depend on it, so it never waits for the disk or a slow tool.
+/// 3. The proxy loop configures the proxy, and then acknowledges the update's version in <see cref="Applied"/>.
+/// The maintenance loop does the slow work that starting tasks wait for: it runs the DNS helper process and opens the
+/// host's firewall. It also saves the view. A fourth loop probes other nodes.</remarks>
 public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 {
     /// <summary>Batches changes, except those that a task is waiting for.</summary>
@@ -28,8 +27,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Short, because DNS fails without its helper process, and a check costs three file lookups.</summary>
     private static readonly TimeSpan HelperPoll = TimeSpan.FromSeconds(2);
 
-    /// <summary>After this long without a session, the managers count as unreachable. It is longer than a leader
-    /// election.</summary>
+    /// <summary>Without a session for this long, the managers are unreachable. Longer than a leader election.</summary>
     private static readonly TimeSpan ManagerTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30), Jitter: 0);
@@ -45,27 +43,25 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Signal _wakeMaintenance;
     private readonly Signal _skipDebounce;
     private readonly Signal _wakeProxy;
-    private readonly ActivationWatch _activationRequests;
+    private readonly ActivationWatch _activationRequests; // services that the proxy wants scaled up from zero
     private readonly ViewFile _viewFile;
-    private readonly ClientNamespaces _dnsClients;
+    private readonly ClientNamespaces _dnsClients; // the network namespace of each task that uses the DNS helper
     private readonly SemaphoreSlim _applyLock = new(1);
     private readonly SemaphoreSlim _maintenanceLock = new(1);
-    private readonly Lock _gate = new();
+    private readonly Lock _gate = new(); // guards _waiting, _desired, _description and the versions
     private readonly List<WaitingTask> _waiting = [];
 
     private DesiredNetworkState _desired = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     private NodeNetworking _description;
     private NetworkReconciler? _reconciler;
-    private RoutedState? _routed;
-    private ulong _applied;
+    private ProxyInput? _proxyInput; // written by the apply loop, read by the proxy loop
+    private ulong _appliedVersion;
+    private int _fullSyncs;
     private long? _sessionLostAt;
     private volatile bool _removed;
 
     /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
     private volatile string _joinError = "";
-
-    /// <summary>Each full sync restarts the update numbers, so a number is valid only with this count.</summary>
-    private int _fullSyncs;
 
     public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
     {
@@ -73,7 +69,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         _tools = new NetworkTools(time);
         (_wakeApply, _wakeMaintenance) = (new Signal(time), new Signal(time));
         (_skipDebounce, _wakeProxy) = (new Signal(time), new Signal(time));
-        _activationRequests = new ActivationWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
+        _activationRequests = new(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
         _viewFile = new ViewFile(settings);
         _dnsClients = new ClientNamespaces(settings.DnsTableFile);
         _description = new NodeNetworking
@@ -87,7 +83,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public NodeNetworking Description => Volatile.Read(ref _description);
 
-    public ulong Applied => Volatile.Read(ref _applied);
+    public ulong Applied => Volatile.Read(ref _appliedVersion);
 
     public Action Changed { get; set; } = static () => { };
 
@@ -98,21 +94,22 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         lock (_gate)
         {
             _sessionLostAt = null;
-            if (update.Complete)
+            if (update.Complete) // a full sync
             {
                 _fullSyncs++;
-                Volatile.Write(ref _applied, 0);
+                Volatile.Write(ref _appliedVersion, 0);
             }
             if (_desired.View.With(update) is { } view)
                 _desired = _desired with { View = view };
             else
-                LogSetMissing(_logger, update.AppliesTo, _desired.View.Version);
+                LogMissedUpdate(_logger, update.AppliesTo, _desired.View.Version);
         }
         if (_activationRequests.IsUrgent)
             _skipDebounce.Set();
         _wakeApply.Set();
     }
 
+    /// <summary>Treats replacement tasks as ready once the managers, who would report that, are unreachable.</summary>
     public void OnSessionLost()
     {
         lock (_gate)
@@ -180,7 +177,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct)
     {
-        if (task.Networks.All(network => network.Network.EngineDriver.Length > 0))
+        if (task.Networks.All(network => network.Network.EngineDriver.Length > 0)) // Docker manages all of them
             return new PreparedNetworks([.. task.Networks.Select(_ => "")], "");
         if (Description.Error is { Length: > 0 } hostError)
             throw new NetworkException(hostError);
@@ -195,7 +192,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         try
         {
             var mtu = await waiting.Done.Task.WaitAsync(ct);
-            _reconciler?.Policies.RequireLimits(task.Task);
+            _reconciler?.Policies.RequireLimits(task.Task); // throws if the task's bandwidth limit is not in force
             return new PreparedNetworks(TaskAttachments.Of(task, mtu, _settings.HasIpv6), WriteResolvConf(task));
         }
         finally
@@ -317,6 +314,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 failures++;
                 FailWaiting(e);
             }
+            // TCP resets of connections to removed tasks are sent over several passes.
             var pause = _reconciler is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.CheckInterval;
             await _wakeApply.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
             await _skipDebounce.WaitAsync(Debounce, ct);
@@ -329,31 +327,31 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             var polls = _reconciler is { Proxy.IsActive: true };
             await (polls ? _wakeProxy.WaitAsync(HelperPoll, ct) : _wakeProxy.WaitAsync(ct));
-            if (Volatile.Read(ref _routed) is { } routed && _reconciler is { } reconciler)
-                await UpdateProxyAsync(reconciler, routed, ct);
+            if (Volatile.Read(ref _proxyInput) is { } input && _reconciler is { } reconciler)
+                await UpdateProxyAsync(reconciler, input, ct);
         }
     }
 
-    private async Task UpdateProxyAsync(NetworkReconciler reconciler, RoutedState routed, CancellationToken ct)
+    private async Task UpdateProxyAsync(NetworkReconciler reconciler, ProxyInput input, CancellationToken ct)
     {
         var proxy = reconciler.Proxy;
         var meshBefore = proxy.Mesh;
         lock (_gate)
-            proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Version > 0;
-        await proxy.ApplyAsync(routed.Desired, ct);
+            proxy.IsConnected = _sessionLostAt is null && input.Desired.View.Version > 0;
+        await proxy.ApplyAsync(input.Desired, ct);
         await _activationRequests.ConnectAsync(proxy.QueueingProxies, ct);
-        if (!ReferenceEquals(meshBefore, proxy.Mesh)) // the apply loop depends on the proxy's routing mesh state
+        if (!ReferenceEquals(meshBefore, proxy.Mesh)) // the apply loop redirects service mesh traffic to the proxy
         {
             _skipDebounce.Set();
             _wakeApply.Set();
         }
-        var isAcknowledged = routed.Acknowledgeable is var (number, fullSyncs) && Acknowledge(number, fullSyncs);
+        var hasNewAck = input.FullyApplied is { } version && Acknowledge(version);
         var (error, failing) = (proxy.Error, proxy.FailingRoutes);
-        var isReported = UpdateDescription(before =>
+        var hasRaisedChanged = UpdateDescription(before =>
             before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
                 ? before
                 : before with { ProxyError = error, FailingRoutes = failing });
-        if (isAcknowledged && !isReported)
+        if (hasNewAck && !hasRaisedChanged)
             Changed();
     }
 
@@ -476,55 +474,56 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         using var permit = await _applyLock.AcquireAsync(ct);
         DesiredNetworkState desired;
         ImmutableArray<WaitingTask> waiting;
-        int fullSyncs;
+        ViewVersion version;
         lock (_gate)
-            (desired, waiting, fullSyncs) = (_desired, [.. _waiting], _fullSyncs);
+            (desired, waiting, version) = (_desired, [.. _waiting], new ViewVersion(_desired.View.Version, _fullSyncs));
         // Until the managers send a view, the kernel's existing configuration is kept.
         if (_removed || desired.View.Self == 0)
             return;
-        // The files show that an earlier daemon has left a router, whose addresses may have to change.
+        // An earlier daemon may have left a router, whose addresses may have to change.
         var applies = hostError.Length == 0
             && (desired.NeedsRouter || _reconciler is not null || HasFilesOfEarlierDaemon());
         if (applies)
             await ProgramKernelAsync(desired, fullCheck, ct);
         // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-        var isAcknowledged = !applies && Acknowledge(desired.View.Version, fullSyncs);
+        var hasNewAck = !applies && Acknowledge(version);
         CompleteWaiting(hostError, desired, waiting);
-        var isReported = ReportError(hostError.Length > 0 ? hostError : _joinError);
-        if (isAcknowledged && !isReported)
+        var hasRaisedChanged = ReportError(hostError.Length > 0 ? hostError : _joinError);
+        if (hasNewAck && !hasRaisedChanged)
             Changed();
         if (applies)
-            PassToProxy(new RoutedState(desired, (desired.View.Version, fullSyncs)));
+            PassToProxy(new ProxyInput(desired, version));
     }
 
     private async Task ProgramKernelAsync(DesiredNetworkState desired, bool fullCheck, CancellationToken ct)
     {
         _reconciler ??= await NetworkReconciler.CreateAsync(_tools, _settings, _logger, ct);
         // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
-        await _reconciler.ApplyAsync(
-            desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Acknowledgeable)),
-            CancellationToken.None);
+        await _reconciler.ApplyAsync(desired, fullCheck, OnRoutesApplied, CancellationToken.None);
         if (!_reconciler.IsMaintained)
             _wakeMaintenance.Set();
+
+        // The proxy may use the new routes early, but the version must not be acknowledged until all else is applied.
+        void OnRoutesApplied() => PassToProxy(new ProxyInput(desired, _proxyInput?.FullyApplied));
     }
 
     private bool HasFilesOfEarlierDaemon() =>
         File.Exists(_settings.DnsTableFile) || Directory.Exists(_settings.ProxyDirectory);
 
-    private void PassToProxy(RoutedState routed)
+    private void PassToProxy(ProxyInput input)
     {
-        Volatile.Write(ref _routed, routed);
+        Volatile.Write(ref _proxyInput, input);
         _wakeProxy.Set();
     }
 
     /// <returns>whether <see cref="Applied"/> has changed</returns>
-    private bool Acknowledge(ulong number, int fullSyncs)
+    private bool Acknowledge(ViewVersion version)
     {
         lock (_gate)
         {
-            var changed = fullSyncs == _fullSyncs && Applied < number;
+            var changed = version.FullSyncs == _fullSyncs && Applied < version.Value;
             if (changed)
-                Volatile.Write(ref _applied, number);
+                Volatile.Write(ref _appliedVersion, version.Value);
             return changed;
         }
     }
@@ -604,9 +603,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private string ResolvConfPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
-    /// <summary>A desired state whose routes have been applied.</summary>
-    /// <param name="Acknowledgeable">the last fully applied update, with <see cref="_fullSyncs"/> at that time</param>
-    private sealed record RoutedState(DesiredNetworkState Desired, (ulong Number, int Count)? Acknowledgeable);
+    /// <summary>A desired state whose routes are applied, and the last version that was applied in full.</summary>
+    private sealed record ProxyInput(DesiredNetworkState Desired, ViewVersion? FullyApplied);
+
+    /// <summary>Each full sync restarts the versions, so a version is valid only with the count of syncs.</summary>
+    private readonly record struct ViewVersion(ulong Value, int FullSyncs);
 
     /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>
     private sealed record WaitingTask(TaskId Task)
@@ -623,5 +624,5 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     [LoggerMessage(LogLevel.Warning,
         "Received a network update for version {AppliesTo}, but this node has version {Number}")]
-    private static partial void LogSetMissing(ILogger logger, ulong appliesTo, ulong number);
+    private static partial void LogMissedUpdate(ILogger logger, ulong appliesTo, ulong number);
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Builds the API requests that deploy the files of a namespace: either its secrets or its configs.</summary>
+/// <summary>Builds the API requests that deploy a namespace's secrets or configs. "File" means either kind.</summary>
 internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, ImmutableArray<FileChange> files)
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Existing(files), StringComparer.Ordinal);
@@ -20,7 +20,8 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
         {
             Subject = StackNames.OriginOf(file.Spec.Labels) ?? file.Spec.Name!,
             Phase = DeploymentPhases.Finish, OutputLines = [$"Removing {kind.Name} {file.Spec.Name}"],
-            Query = new Dictionary<string, string> { ["retain"] = "1" },
+            Query = new Dictionary<string, string> { ["retain"] = "1" }, // keeps a copy for a stack rollback
+            // A batch does not call RemoveAsync. ConflictsWith lists the services whose current specs use the file.
             Tolerates = error => IsStillNeeded(error) && error.ConflictsWith.Count == 0,
         };
 
@@ -33,7 +34,8 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
         // A new version inherits omitted fields, so templating must be turned off explicitly.
         if (file.Kind == FileChangeKind.Replace)
             desired = desired with { Templating = desired.Templating ?? new DriverDto { Name = "" } };
-        var verb = file.Kind switch { FileChangeKind.Create => "create", FileChangeKind.Label => "update", _ => "rotate" };
+        var verb =
+            file.Kind switch { FileChangeKind.Create => "create", FileChangeKind.Label => "update", _ => "rotate" };
         return new(ns.Cli, $"{verb} {kind.Name}", file.Name, ct => SendAsync(file, desired, ct))
         {
             Subject = $"{kind.Name} {file.Name}", Location = location, Body = desired,
@@ -48,8 +50,8 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
     {
         if (file.Kind != FileChangeKind.Replace)
             return null;
-        var names = ns.Changes.Services.Where(change => change.Current is { Spec: var stored } && change.AwaitedJobs.Any()
-            && (kind == SecretOrConfigClient.Secret ? stored.SecretNames() : stored.ConfigNames()).Contains(file.Name));
+        var names = ns.Changes.Services.Where(change => change.Current is { Spec: var spec } && change.AwaitedJobs.Any()
+            && (kind == SecretOrConfigClient.Secret ? spec.SecretNames() : spec.ConfigNames()).Contains(file.Name));
         return string.Join(',', names.Select(change => change.Name)) is { Length: > 0 } list ? list : null;
     }
 
@@ -57,23 +59,23 @@ internal sealed class FileRequests(NamespaceDeploy ns, ArgumentKind kind, Immuta
     {
         if (file.Desired!.Driver is not null)
             return new(ExitCode.NotFound, error.Message);
-        var isCertificate = ns.Changes.Services.Any(change => GatewayOptions.Certificates.Read(change.Current?.Spec.Labels)
-            .Contains(file.Name, StringComparer.OrdinalIgnoreCase));
+        var isCertificate = ns.Changes.Services.Any(change => GatewayOptions.Certificates
+            .Read(change.Current?.Spec.Labels).Contains(file.Name, StringComparer.OrdinalIgnoreCase));
         return isCertificate
             ? new(ExitCode.Conflict, error.Message, null,
                 "To change domains together with their certificate, give the secret a new name.")
             : error;
     }
 
-    private async Task SendAsync(FileChange file, TaskFileSpecDto desired, CancellationToken ct)
+    private async Task SendAsync(FileChange file, TaskFileSpecDto spec, CancellationToken ct)
     {
         var api = ns.Cli.Api;
         if (file.Kind == FileChangeKind.Create)
-            _ids[file.Name] = (await api.CreateFileAsync(kind, desired, ct)).Id;
+            _ids[file.Name] = (await api.CreateFileAsync(kind, spec, ct)).Id;
         else if (file.Kind == FileChangeKind.Replace)
-            _ids[file.Name] = (await api.CreateFileVersionAsync(kind, file.Current!.Id, desired, Deferred(file), ct)).Id;
+            _ids[file.Name] = (await api.CreateFileVersionAsync(kind, file.Current!.Id, spec, Deferred(file), ct)).Id;
         else
-            await api.UpdateFileAsync(kind, file.Current!, desired, ct);
+            await api.UpdateFileAsync(kind, file.Current!, spec, ct);
     }
 
     private async Task RemoveAsync(TaskFileDto file, CancellationToken ct)

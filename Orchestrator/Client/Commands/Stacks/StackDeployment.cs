@@ -3,24 +3,25 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Validates a stack's API requests in all namespaces together, and submits them as one batch that the leader executes.
-/// If the managers cannot take a batch, the client sends them one by one (<see cref="StepwiseDeployment"/>).
-/// </summary>
+/// <summary>Validates a stack's API requests in all its namespaces together, and then sends them.</summary>
+/// <remarks><see cref="ValidateAsync"/> has a manager dry-run and order the requests. The first possible path is used:
+/// 1. Batch: the client submits all requests at once, and the leader executes them. This needs the dry run.
+/// 2. Stepwise: the managers cannot take a batch, so the client sends the requests one by one in the validated order.
+/// 3. Legacy: there was no dry run, so each service is previewed alone, and the requests are sent one by one.</remarks>
 internal sealed class StackDeployment
 {
     private readonly IReadOnlyList<NamespaceDeploy> _namespaces;
-    private readonly List<StackRequests> _requestSets;
+    private readonly List<StackRequests> _requestSets; // one for each namespace
     private readonly List<StackRequest> _finalRequests;
     private readonly DeploymentLog _log;
     private readonly List<StackRequest> _deferred = []; // removals that the leader runs once the services are ready
-    private IReadOnlyList<StackRequest>? _ordered; // null unless the managers have validated and ordered the requests
+    private IReadOnlyList<StackRequest>? _validatedOrder; // null without a dry run
     private IReadOnlyDictionary<string, ulong> _revisions = ImmutableDictionary<string, ulong>.Empty;
-    private StepwiseDeployment? _stepwise;
+    private StepwiseDeployment? _stepwise; // null unless the requests were sent one by one
 
-    /// <param name="log">gets a line for each request</param>
-    /// <param name="last">requests to run after all others (<see cref="DeploymentPhases.Finish"/>)</param>
-    public StackDeployment(IReadOnlyList<NamespaceDeploy> namespaces, TextWriter log, params IEnumerable<StackRequest> last)
+    /// <param name="last">requests to run after all others</param>
+    public StackDeployment(
+        IReadOnlyList<NamespaceDeploy> namespaces, TextWriter log, params IEnumerable<StackRequest> last)
     {
         (_namespaces, _finalRequests) = (namespaces, [.. last]);
         _requestSets = [.. namespaces.Select(ns => new StackRequests(ns))];
@@ -29,14 +30,15 @@ internal sealed class StackDeployment
         _log = new(log, namespaceOf.ToDictionary(), hasHeadings: namespaces.Count > 1);
     }
 
-    /// <summary>The state index before the stack was read, to detect conflicts; null disables the batch.</summary>
+    /// <summary>The Raft index before the stack was read, to detect conflicts; null disables the batch.</summary>
     public required ulong? BaseIndex { get; init; }
 
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>The CLI context for API calls. Prefers one with no namespace, because requests inherit it.</summary>
-    private Invocation ApiInvocation =>
+    /// <summary>The CLI context for calls that span all namespaces. Prefers an unscoped one, because requests without a
+    /// namespace inherit its namespace. <c>ExistingCli</c> never uses a namespace that is yet to be created.</summary>
+    private Invocation Cli =>
         (_namespaces.FirstOrDefault(ns => ns.ExistingCli.Address.Namespace is null) ?? _namespaces[0]).ExistingCli;
 
     private DeploymentDto EmptyDeployment =>
@@ -46,13 +48,13 @@ internal sealed class StackDeployment
 
     /// <summary>Fills in <see cref="NamespaceDeploy.Changes"/> without changing anything in the cluster.</summary>
     /// <param name="isPreview">nothing will be sent</param>
-    /// <exception cref="CliException">the managers refuse the deployment</exception>
+    /// <exception cref="CliException">the managers reject the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
     {
         var requests = WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
-        if (_namespaces.Count > 0 && await PlanAsync(requests, isPreview, ct) is { } plan)
+        if (_namespaces.Count > 0 && await DryRunAsync(requests, isPreview, ct) is { } plan)
         {
-            _ordered = [.. plan.Order.Select(index => requests[index])];
+            _validatedOrder = [.. plan.Order.Select(index => requests[index])];
             _requestSets.ForEach(set => set.ApplyResults());
             return;
         }
@@ -64,17 +66,18 @@ internal sealed class StackDeployment
     /// <param name="waits">the command waits for the services, and then calls <see cref="FinishAsync"/></param>
     public async Task SendAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
-        if (BaseIndex is not null && _ordered is not null && await TrySubmitAsync(retrier, waits, ct))
+        var isValidated = _validatedOrder is not null;
+        if (isValidated && BaseIndex is not null && await TrySubmitBatchAsync(retrier, waits, ct))
             return;
-        var requests = _ordered ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
-        _stepwise = new(_namespaces, requests, _ordered is not null, _log);
+        var requests = _validatedOrder ?? WithSetupAndFinish(_requestSets.SelectMany(set => set.All));
+        _stepwise = new(_namespaces, requests, isValidated, _log);
         await _stepwise.SendAsync(waits, ct);
     }
 
     /// <returns>the stack revision; null unless the leader executes the deployment in that namespace</returns>
     public ulong? RevisionIn(NamespaceDeploy ns)
     {
-        if (ns.Name.Length == 0)
+        if (ns.Name.Length == 0) // a Compose stack has a single, unnamed namespace
             return _revisions.Count == 0 ? null : _revisions.Values.Single();
         return _revisions.TryGetValue(ns.Name, out var number) ? number : null;
     }
@@ -90,31 +93,30 @@ internal sealed class StackDeployment
     private List<StackRequest> WithSetupAndFinish(IEnumerable<StackRequest> requests) =>
         [.. _requestSets.Select(set => set.Namespace).OfType<StackRequest>(), .. requests, .. _finalRequests];
 
-    private async Task<DeploymentPlanDto?> PlanAsync(List<StackRequest> requests, bool isPreview, CancellationToken ct)
+    private async Task<DeploymentPlanDto?> DryRunAsync(List<StackRequest> batch, bool isPreview, CancellationToken ct)
     {
         try
         {
-            var header = EmptyDeployment with { Placement = isPreview };
-            return await DeploymentBatch.PostAsync(ApiInvocation, requests, header, Source, isSubmission: false, ct);
+            var deployment = EmptyDeployment with { Placement = isPreview }; // a preview also simulates scheduling
+            return await DeploymentBatch.PostAsync(Cli, batch, deployment, Source, isSubmission: false, ct);
         }
         catch (CliException e) when (isPreview && e.Code == ErrorCodes.Forbidden)
         {
             // A caller who may plan but not write, such as the reviewer of a change, still gets a preview.
             foreach (var verb in (string[])["create", "update"])
-                if ((await ApiInvocation.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
+                if ((await Cli.Api.GetIdentityAsync(null, verb, "service", ct)).Allowed != false)
                     throw;
-            ApiInvocation.Error.WriteLine(
-                "Warning: your roles do not allow this deployment, so it was only partly validated.");
+            Cli.Error.WriteLine("Warning: your roles do not allow this deployment, so it was only partly validated.");
             return null;
         }
     }
 
-    private async Task<bool> TrySubmitAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
+    private async Task<bool> TrySubmitBatchAsync(DeployRetrier? retrier, bool waits, CancellationToken ct)
     {
-        var inner = new List<StackRequest>();
+        var prepared = new List<StackRequest>();
         foreach (var set in _requestSets)
-            inner.AddRange(await set.PrepareSubmissionAsync(ct));
-        var requests = WithSetupAndFinish(inner);
+            prepared.AddRange(await set.PrepareSubmissionAsync(ct));
+        var requests = WithSetupAndFinish(prepared);
         if (await (retrier?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
         {
             _requestSets.ForEach(set => set.AbandonSubmission());
@@ -134,13 +136,12 @@ internal sealed class StackDeployment
             if (hasFailed && request.Action.Split(' ') is ["remove", var kind])
                 FileRequests.WarnNotRemoved(request.Cli, $"{kind} {request.Name}", result.Error?.Message);
         }
-        ServiceUpdateCalls.Warn(ApiInvocation, [.. warnings.Union(plan.Warnings ?? [])]);
-        AnnounceDeferred(
-            ApiInvocation, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
+        ServiceUpdateCalls.Warn(Cli, [.. warnings.Union(plan.Warnings ?? [])]);
+        AnnounceDeferred(Cli, requests.Where(request => request.Result!.Deferred).Select(request => request.Name));
         return true;
 
         Task<DeploymentPlanDto?> SubmitAsync() =>
-            DeploymentBatch.PostAsync(ApiInvocation, requests, EmptyDeployment, Source, isSubmission: true, ct);
+            DeploymentBatch.PostAsync(Cli, requests, EmptyDeployment, Source, isSubmission: true, ct);
     }
 
     public static void AnnounceDeferred(Invocation cli, IEnumerable<string> names)

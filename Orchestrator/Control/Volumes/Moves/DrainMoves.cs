@@ -5,11 +5,11 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
-/// <remarks>A <see cref="Volume"/> is a node's copy of a volume. The volumes of one task move together.</remarks>
+/// <remarks>A <see cref="Volume"/> is a node's copy of a volume. Its <c>Slots</c> name the replicas whose data it has,
+/// such as <c>db.1</c>. If it is bound, all its tasks must run on that node. A task's volumes move together.</remarks>
 public static class DrainMoves
 {
-    /// <summary>The number of target nodes tried for one volume in one drain.</summary>
-    private const int MaxTargets = 5;
+    private const int MaxTargets = 5; // target nodes to try for one volume in one drain
 
     private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan TargetWaitLimit = TimeSpan.FromMinutes(2);
@@ -25,9 +25,9 @@ public static class DrainMoves
             && !failed.Contains(copy.Name) && !IsDisposable(state, copy));
     }
 
-    /// <summary>Whether the move failed or was cancelled in this drain. Its record prevents endless retries.</summary>
+    /// <summary>The records of such moves prevent endless retries.</summary>
     public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>
-        move.Phase > VolumeMovePhase.Completed && IsOfCurrentDrain(state, move);
+        move.Phase is VolumeMovePhase.Failed or VolumeMovePhase.Cancelled && IsOfCurrentDrain(state, move);
 
     public static bool IsOfCurrentDrain(StateSnapshot state, VolumeMove move) =>
         state.Node(move.Source) is { } node && Draining.MoveRequestOf(node) == move.Drain;
@@ -71,7 +71,7 @@ public static class DrainMoves
     private static bool AwaitsStandbys(StateSnapshot state, MoveGroup group)
     {
         var users = UsersOf(group.Copies).ToArray();
-        return new PrimaryLast(state, HasYetToMove).ReasonToWait(users) is not null;
+        return new PrimaryLast(state, isPending: HasYetToMove).ReasonToWait(users) is not null;
 
         bool HasYetToMove(ServiceTask standby) => !users.Contains(standby) && standby.NodeId is { } id
             && state.Node(id) is { IsDown: false } node && UsersOf(Remaining(state, node)).Contains(standby);
@@ -94,8 +94,8 @@ public static class DrainMoves
     /// <summary>Ranks the nodes: no disk pressure, no replica of the same database, fewest volumes and tasks.</summary>
     private static IEnumerable<Node> TargetsOf(StateSnapshot state, MoveGroup group)
     {
-        var peerNodes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf)
-            .SelectMany(service => DatabasePeers.OthersOf(state, service))
+        var servicesUsingVolumes = group.Copies.SelectMany(new InUse(state).Volumes.ServicesOf);
+        var peerNodes = servicesUsingVolumes.SelectMany(service => DatabasePeers.OthersOf(state, service))
             .SelectMany(peer => state.TasksOf(peer.Id).Values).Where(task => task.Desired <= TaskState.Complete)
             .Select(task => task.NodeId ?? task.PinnedNode).ToHashSet();
         return state.Nodes.Values.Where(node => node.IsSchedulable && MemoryPressure.Of(node) is null)

@@ -4,10 +4,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Pins a service to the node with the files of its relative bind mounts, like a required node affinity. The API and
-/// the manual call such paths "bound". The pin is not part of the spec, so no update or rollback changes it.
-/// </summary>
+/// <summary>Pins a service to the node with the files of its relative bind mounts, like a required node affinity. The
+/// API and the manual call such paths "bound". The pin is not in the spec, so no update or rollback changes it. A new
+/// pin may be tentative: until it is confirmed, it moves to another node if a path turns out to be missing.</summary>
 [MessagePackObject]
 public sealed record HostPathPin
 {
@@ -16,14 +15,14 @@ public sealed record HostPathPin
     /// <summary>Identifies the node in messages after the node was removed.</summary>
     [Key(1)] public string Hostname { get; init; } = "";
 
-    /// <summary>Newest first; older paths are kept for rollbacks. Empty if the service has no such mount, and only has
-    /// to start on the same node as a pinned service.</summary>
+    /// <summary>Newest first; older paths are kept for rollbacks. Empty for a service without such mounts,
+    /// which is pinned only because it must start next to another pinned service.</summary>
     [Key(2)] public ImmutableArray<ProjectPath> Paths { get; init; } = [];
 
     /// <summary>A task has run on the node, or a user has chosen it.</summary>
     [Key(3)] public bool IsConfirmed { get; init; }
 
-    /// <summary>Until the pin is confirmed: the nodes to try next if a path is missing on the chosen node.</summary>
+    /// <summary>The nodes to try next while the pin is tentative.</summary>
     [Key(4)] public ImmutableArray<NodeId> Alternatives { get; init; } = [];
 
     public HostPathPin ConfirmedOn(Node node) =>

@@ -12,13 +12,15 @@ internal sealed class DryRunCluster : IProposer
     private readonly StateStore _store = new();
     private ImmutableList<Transaction> _accepted = [];
 
+    /// <param name="isSubmission">the caller will commit <see cref="Writes"/>; false for a mere preview</param>
     public DryRunCluster(ManagerContext real, bool isSubmission = false)
     {
         _store.Reset(Start = real.Store.Current);
         Manager = real with
         {
-            Store = _store, Proposer = new FormatGuard(_store, this), IsDryRun = true, IsSubmission = isSubmission,
-            Audit = null, QuotaWrites = new(StringComparer.Ordinal),
+            Store = _store, IsDryRun = true, IsSubmission = isSubmission, Audit = null,
+            Proposer = new FormatGuard(_store, this), // rejects writes that an older manager could not read
+            QuotaWrites = new(StringComparer.Ordinal), // separate quota locks, so that real writes do not wait
         };
     }
 

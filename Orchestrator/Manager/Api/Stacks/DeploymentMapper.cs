@@ -32,21 +32,22 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <summary>The images of the last successful revision, followed by those of services that were added since. The
-    /// added services are omitted if an earlier revision succeeded and the newest one failed.</summary>
+    /// <summary>The images of the last successful revision, followed by those of services that were added since. If the
+    /// newest revision failed after a successful one, those are omitted: its images must not be reused.</summary>
     public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);
         var lastSucceeded = history.LastSucceeded;
-        var deployed = lastSucceeded is not null && history.HasFailed(history.Newest!)
-            ? []
-            : history.Record(new() { Stack = stack }).Services; // the stack's current services
+        var hasFailedSince = lastSucceeded is not null && history.HasFailed(history.Newest!);
+        // Record writes nothing: it returns a revision that is filled with the stack's current objects.
+        var deployed = hasFailedSince ? [] : history.Record(new() { Stack = stack }).Services;
         var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
         return
         [
             .. from service in (lastSucceeded?.Services ?? []).UnionBy(deployed, item => item.Spec.Name)
                let image = DeployedImages.Of(service)
-               let current = state.ServiceNamed(service.Spec.Name)?.Spec.Template.Container.Image
+               let currentImage = state.ServiceNamed(service.Spec.Name)?.Spec.Template.Container.Image
+               let hasDrifted = currentImage is not null && currentImage != image
                select new DeployedImageDto
                {
                    Service = service.Spec.Name,
@@ -54,7 +55,7 @@ internal static class DeploymentMapper
                    Image = image,
                    Platforms = ServiceSpecMapper.ToDto(service.Spec).TaskTemplate?.Placement?.Platforms,
                    Built = built.Contains(image) || PrivateImages.OwnerOf(image) is not null,
-                   Revision = current is null || current == image ? null : lastSucceeded?.Number,
+                   Revision = hasDrifted ? lastSucceeded?.Number : null,
                },
         ];
     }

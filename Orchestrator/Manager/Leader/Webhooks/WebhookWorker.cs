@@ -10,11 +10,9 @@ internal sealed record WebhookContext(StateStore Store, IProposer Proposer, Webh
     public IPlugins Plugins { get; init; } = NoPlugins.Instance;
 }
 
-/// <summary>
-/// Delivers events to one webhook while this manager leads. Progress is stored once per batch, which keeps Raft entries
-/// few and limits the duplicates that a new leader sends. While one event keeps failing, a probe sends a later event,
-/// to tell a rejected event from an outage of the receiver.
-/// </summary>
+/// <summary>Delivers events to one webhook while this manager leads. Progress is stored once per batch, which keeps
+/// Raft entries few and limits the duplicates that a new leader sends. While one event keeps failing, a probe sends a
+/// later event, to tell a rejected event from an outage of the receiver.</summary>
 internal sealed class WebhookWorker(WebhookContext context) : IAsyncDisposable
 {
     private const int MaxBatchSize = 100;
@@ -41,6 +39,7 @@ internal sealed class WebhookWorker(WebhookContext context) : IAsyncDisposable
         if (_webhook?.Meta.Version != stored.Meta.Version)
             (_webhook, _probing, _hasUnsavedProgress) = (stored, ProbeState.Resuming(stored.Progress), false);
         _seenEvents = state.Events;
+        // A probe must directly follow a rejected attempt, so a rejection in an earlier batch does not count.
         _probing = _probing with { FollowsRejection = false };
         var plan = new WebhookPlan(state.Events, WebhookChannel.FilterOf(stored));
         var begin = context.Time.GetTimestamp();
@@ -53,11 +52,11 @@ internal sealed class WebhookWorker(WebhookContext context) : IAsyncDisposable
                 break;
             Due = context.Time.GetUtcNow();
             var isBatchOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
-            if (isBatchOver && send.Reason != DeliveryReason.Probe) // a probe must directly follow the rejected attempt
+            if (isBatchOver && send.Reason != DeliveryReason.Probe) // a probe cannot wait for the next batch
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
         }
-        if (_hasUnsavedProgress || plan.LagsTooFar(stored.Progress))
+        if (_hasUnsavedProgress || plan.LagsTooFar(stored.Progress)) // the event log must not drop the stored cursor
             await WriteAsync(_webhook, ct);
     }
 

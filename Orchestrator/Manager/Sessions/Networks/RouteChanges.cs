@@ -7,7 +7,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Finds the IDs of the objects whose routing table entries may differ between two states. Pure.</summary>
+/// <summary>Finds the IDs of the objects whose network configuration, which managers send to the nodes, may differ
+/// between two states. It covers both overlay routing and the gateway's HTTP routes. Pure.</summary>
 internal sealed class RouteChanges
 {
     private readonly StateSnapshot _before;
@@ -22,19 +23,17 @@ internal sealed class RouteChanges
     {
         (_before, _after) = (before, after);
         _services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
-        // A removed service keeps its routes until its dependents stop, but a new service may take over its name.
+        // A removed service stays reachable until its dependents stop, unless a new service has the same name.
         if (_services.Any(id => !before.Services.ContainsKey(id)))
             _services.UnionWith(RemovalOrder.Waiting(after));
         // When an HTTP route moves, its former owner serves it until the new owner is ready.
         if (_services.Count > 0)
-            _services.UnionWith(
-                RouteIndexKeys.ServicesWithPrefix(after, RouteIndexKeys.OnFormerRoutes).Select(service => service.Key));
-        // Tasks of earlier revisions keep their HTTP paths, unless an update of another service takes them over.
+            AddServicesInIndex(RouteIndexKeys.OnFormerRoutes);
+        // Tasks of earlier revisions keep their HTTP path rules, unless an update of another service takes them over.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
-            _services.UnionWith(
-                RouteIndexKeys.ServicesWithPrefix(after, RouteIndexKeys.OnEarlierRules).Select(service => service.Key));
-        // Services whose allow-list, authentication server or error pages changed through another object.
+            AddServicesInIndex(RouteIndexKeys.OnEarlierRules);
+        // Another object may have changed a service's allowed callers, forward auth server or custom error pages.
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
         _services.UnionWith(DomainPages.Affected(before, after));
@@ -57,7 +56,7 @@ internal sealed class RouteChanges
 
     public IReadOnlyCollection<string> Containers => _containers;
 
-    /// <summary>Service names: the counterpart of Kubernetes Services.</summary>
+    /// <summary>The objects that give a DNS name to a set of tasks, like Kubernetes Services.</summary>
     public IReadOnlyCollection<string> Names { get; }
 
     /// <summary>Nodes whose tasks may have joined or left a network.</summary>
@@ -71,6 +70,9 @@ internal sealed class RouteChanges
     /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
     public static bool MayCarryTraffic(Node? node) =>
         node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
+
+    private void AddServicesInIndex(string keyPrefix) =>
+        _services.UnionWith(RouteIndexKeys.ServicesWithPrefix(_after, keyPrefix).Select(service => service.Key));
 
     private void AddAffected(MapChange<SwarmNetwork> network)
     {
@@ -112,19 +114,19 @@ internal sealed class RouteChanges
     private static bool HasSameEndpoint(ServiceTask before, ServiceTask after) =>
         before.NodeId == after.NodeId
         && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
-        && before.Status.Detected == after.Status.Detected
+        && before.Status.Detected == after.Status.Detected // the listening ports that the node has found
         && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan());
 
     private static bool HasSameRouting(ServiceTask before, ServiceTask after) =>
         before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
         && ServiceRoutes.IsReady(before) == ServiceRoutes.IsReady(after)
-        && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
+        && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after) // suspended, as for a backup
         && ServiceRoutes.ShouldRun(before) == ServiceRoutes.ShouldRun(after)
-        && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
+        && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after) // a starting replacement
         && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
-        && before.IsIsolated == after.IsIsolated
+        && before.IsIsolated == after.IsIsolated // gets no traffic while it loads a database dump
         && before.Status.AwaitsMinReady == after.Status.AwaitsMinReady
-        && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
+        && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest // its stop is delayed
         && !Primaries.MayChange(before, after)
         && !PlannedOutages.IsRelevantChange(before, after);
 

@@ -6,10 +6,14 @@ internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
 /// <summary>Plans an import from Docker Swarm to swarmnet so that each replica (slot) stays on the node that has its
 /// data. Each node can have its own copy of a local volume, so the planner must choose which copy to use.</summary>
-/// <remarks>Variables named "node" contain a Swarm node ID, and those named "host" a swarmnet host name.</remarks>
+/// <remarks>A local variable "node" holds a Swarm node ID, and "host" the host name of a swarmnet node. "Old" types and
+/// members describe Swarm, and "new" ones swarmnet. A service that has left Swarm is already imported.</remarks>
 internal sealed class DataPlanner
 {
     private readonly ImportState _state;
+
+    /// <summary>For each slot from 1, the Swarm node with its data, or "" if unknown. It is first filled from the
+    /// service's tasks. <see cref="Bind"/> then fills the gaps from the locations of the volumes.</summary>
     private readonly Dictionary<OldService, string[]> _slotNodes = [];
 
     public DataPlanner(ImportState state, IReadOnlyList<OldService> services)
@@ -37,7 +41,6 @@ internal sealed class DataPlanner
 
     private NewCluster Swarmnet => _state.New;
 
-    /// <inheritdoc cref="CutoverRecord.SlotNodes"/>
     public ImmutableArray<string> SlotNodesOf(OldService service) => [.. _slotNodes[service]];
 
     public IReadOnlyList<string> HostsOf(OldService service) =>
@@ -48,17 +51,16 @@ internal sealed class DataPlanner
         && TaskStorage.Of(service, Swarmnet).Any(storage => storage.Kind == StorageKind.HostPath
             || (storage is { Kind: StorageKind.Local, IsPerSlot: false } && HostsOf(service).Count > 1));
 
-    /// <summary>The node of each slot, or "" if unknown. A running task's node takes precedence over the node that an
-    /// earlier import stored in <c>service.Record</c>. Ended tasks only fill the remaining slots.</summary>
+    /// <summary>Prefers the nodes of running tasks, then the saved nodes, then those of ended tasks.</summary>
     private string[] NodesFromTasks(OldService service)
     {
         var storages = TaskStorage.Of(service, Swarmnet).Where(storage => storage.IsOnHost).ToList();
         if (service.IsGlobal || storages.Count == 0)
             return [];
-        var slotNodes = service.Slots
-            .Select(slot => service.Record?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
-        // During and after a cutover, only the stored nodes count, unless the cutover is being rolled back (Returning).
-        if (service.Record is { Phase: not CutoverPhase.Returning })
+        var saved = service.Record; // the checkpoint of an earlier import
+        var slotNodes = service.Slots.Select(slot => saved?.SlotNodes.ElementAtOrDefault(slot - 1) ?? "").ToArray();
+        // During and after a cutover, only the saved nodes count, unless the cutover is being rolled back (Returning).
+        if (saved is { Phase: not CutoverPhase.Returning })
             return slotNodes;
         AssignRunningTasks(service, slotNodes, hasDataPerSlot: storages.Exists(storage => storage.IsPerSlot));
         if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath)) // FindCopies locates volumes instead
@@ -147,7 +149,7 @@ internal sealed class DataPlanner
                 + $"{name}={Swarm.NodeName(usedNode)}");
     }
 
-    /// <summary>Warns of standalone and job containers. <see cref="UnitLinks"/> checks other Swarm services.</summary>
+    /// <summary>Warns of standalone and job containers. Other Swarm services are checked elsewhere.</summary>
     private void WarnOfOtherWriters(string name)
     {
         var writers = Swarmnet.Engines.Containers.Where(container => !container.IsSwarmnet
@@ -196,13 +198,13 @@ internal sealed class DataPlanner
 
     /// <summary>Blocks the import if the volume is busy, or is used on another node or by a service that was not
     /// imported. <c>UsedBy</c> holds task names of the form <c>SERVICE.SLOT</c>.</summary>
-    private void CheckUnusedInSwarmnet(string name, string newNodeId)
+    private void CheckUnusedInSwarmnet(string name, string targetId)
     {
         var imported = Swarm.Services.Where(old => old.HasLeftSwarm).Select(old => old.Name).ToHashSet();
         foreach (var copy in Swarmnet.VolumeRecordsOf(name))
             if (copy.Operation is { } operation)
                 Block($"volume {name}", $"it is {operation}");
-            else if (copy.UsedBy.Any(task => copy.NodeId != newNodeId || !imported.Contains(task.Split('.')[0])))
+            else if (copy.UsedBy.Any(task => copy.NodeId != targetId || !imported.Contains(task.Split('.')[0])))
                 Block($"volume {name}",
                     $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
     }
@@ -219,8 +221,8 @@ internal sealed class DataPlanner
 
         bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || !FitsHosts(copy);
 
-        // If a per-node copy is assigned to replicas, it must be on one of the hosts. Any other kind of copy pins all
-        // tasks to its node, which must therefore be the only host.
+        // swarmnet runs the replicas listed in Slots next to their copy, so that copy must be on a planned host.
+        // Unless a copy is per node, swarmnet runs all tasks next to it, so its host must be the only planned one.
         bool FitsHosts(VolumeCopyDto copy) => copy.PerNode
             ? copy.Slots.Count == 0 || hosts.Contains(copy.Node)
             : nodes.Count == 1 && hosts.Contains(copy.Node);
@@ -230,7 +232,7 @@ internal sealed class DataPlanner
     {
         var subject = $"service {service.Name}";
         var storages = TaskStorage.Of(service, Swarmnet).DistinctBy(storage => storage.Mount).ToList();
-        foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.Renamed))
+        foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.Renamed)) // has a template
             Block(subject, $"the mount source {storage.Mount.Source} may get another value in swarmnet, where ids "
                 + "differ: use a fixed name, or one with .Service.Name, .Task.Slot or .Node.Hostname");
         if (!storages.Exists(storage => storage.IsOnHost))
