@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>A snapshot of a stack's service, with its rollout's progress and state (the verdict).</summary>
+/// <summary>A stack's service at one poll, with its rollout. Ended means that failed tasks are not replaced.</summary>
 internal sealed record ObservedService(ServiceSnapshot State, ServiceProgress Progress, RolloutState Rollout)
 {
     public bool IsConverged => Rollout.Kind == RolloutPhase.Converged;
@@ -29,19 +29,19 @@ internal static class StackLines
 
     private static IEnumerable<string> LinesOf(ObservedService service, LineStyle style)
     {
-        var (state, progress, rollout) = service;
-        yield return state.FirstRunAt is not null // a scheduled job that has not run yet
-            ? $"{state.Name}: {rollout.Message}"
-            : $"{state.Name}: {progress.Done} out of {progress.Total} tasks" + (rollout.Kind switch
+        var (snapshot, progress, rollout) = service;
+        yield return snapshot.FirstRunAt is not null // a cron job that has not run yet
+            ? $"{snapshot.Name}: {rollout.Message}"
+            : $"{snapshot.Name}: {progress.Done} out of {progress.Total} tasks" + (rollout.Kind switch
             {
                 RolloutPhase.Verifying => ", waiting to confirm that tasks are stable",
-                RolloutPhase.Converged when state.IsUnverified => $", {state.UpdateMessage}",
-                RolloutPhase.Converged => state.IsJob ? " completed" : ", converged",
-                _ when state.UpdateState == "rollback_started" => $", rolling back: {state.UpdateMessage}",
-                _ when state.WaitsForJob || state.IsAnalyzed => $", {state.UpdateMessage}", // awaits a job or an analysis
+                RolloutPhase.Converged when snapshot.IsUnverified => $", {snapshot.UpdateMessage}", // no new task ran
+                RolloutPhase.Converged => snapshot.IsJob ? " completed" : ", converged",
+                _ when snapshot.UpdateState == "rollback_started" => $", rolling back: {snapshot.UpdateMessage}",
+                _ when snapshot.WaitsForJob || snapshot.IsAnalyzed => $", {snapshot.UpdateMessage}", // job or canary
                 _ => "",
             });
         foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxTaskErrors))
-            yield return $"{state.Name} {ProgressLines.Line(slot, 0, style)}";
+            yield return $"{snapshot.Name} {ProgressLines.Line(slot, 0, style)}";
     }
 }

@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>A webhook that receives cluster events.</summary>
+/// <summary>An event webhook, which receives cluster events. The JSON names in this file are a released API.</summary>
 public sealed record HookDto
 {
     [JsonPropertyName("ID")]
@@ -41,7 +41,7 @@ public sealed record HookSpecDto
     /// <summary>Allows the URL to point to a manager itself or to a link-local address.</summary>
     public bool? AllowLocal { get; set; }
 
-    /// <summary><c>cloudevents</c> (the default) or <c>slack</c>.</summary>
+    /// <summary>The payload format: <c>cloudevents</c> (the default) or <c>slack</c>.</summary>
     public string? Payload { get; set; }
 
     public HookNatsDto? Nats { get; set; }
@@ -81,18 +81,19 @@ public sealed record HookCreateResponseDto
     public string? Secret { get; set; }
 }
 
+/// <summary>The delivery of one event to a webhook, with its attempts (tries).</summary>
 public sealed record HookDeliveryDto
 {
     /// <summary>The event's cursor.</summary>
     public string Place { get; set; } = "";
 
-    /// <summary><c>task.failed</c></summary>
+    /// <summary>The event type, such as <c>task.failed</c>.</summary>
     public string Event { get; set; } = "";
 
     /// <summary>Name of the object, or its id.</summary>
     public string Subject { get; set; } = "";
 
-    /// <summary><c>waiting</c>, <c>delivered</c> or <c>given up</c>.</summary>
+    /// <summary><c>waiting</c>, <c>delivered</c>, or <c>given up</c> if it has failed permanently.</summary>
     public string State { get; set; } = "";
 
     [JsonIgnore(Condition = Never)]
@@ -156,6 +157,7 @@ public sealed record ServiceHookDto
     public string? Address { get; set; }
 }
 
+/// <summary>The response to a call of a deploy webhook.</summary>
 public sealed record ServiceHookAnswerDto
 {
     public string Service { get; set; } = "";

@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Chooses the task in which a dump or restore command runs. The command runs long after its author was
+/// <summary>Chooses the task in which to exec a dump or restore command. The command runs long after its author was
 /// authorized, so the author's permissions are stored with it, and a more privileged task is rejected.</summary>
 public static class CommandTargets
 {
@@ -14,14 +14,14 @@ public static class CommandTargets
         var view = state.In(run.Namespace);
         var running = VolumeLocks.UsersOf(view, volume)
             .Where(task => task is { Status.State: TaskState.Running, Desired: <= TaskState.Complete }).ToArray();
-        // Tasks of jobs, and read-only users such as an exporter, are chosen only if there is no other task.
+        // A job's task (Run > 0) or a read-only user, such as an exporter, is chosen only if there is no other task.
         var best = running.GroupBy(IsLastResort).MinBy(group => group.Key)?.ToArray()
             ?? throw StorageException.Conflict(NoTaskMessage(run.Volume));
         if (best.DistinctBy(task => task.ServiceId).Count() > 1)
             throw StorageException.Conflict($"several services write to volume {run.Volume}, so it is unclear "
                 + "where the command should run: mount it read-only in the others, or use --consistency stop");
-        var allowed = run.Settings.CommandAccess;
-        if (allowed.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(allowed).Any())
+        var authorAccess = run.Settings.CommandAccess;
+        if (authorAccess.Contains(BackupSettings.AnyAccess) || !AccessOf(view, best[0]).Except(authorAccess).Any())
             return best[0];
         throw StorageException.Forbidden($"task {view.NameOf(best[0])} has host access or a service account "
             + "that the author of the command lacked: a user who may enter the task must set the command again");
@@ -38,14 +38,14 @@ public static class CommandTargets
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
         var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
-        var group = TransitiveAccess.TransitiveClosure(service, linked =>
-            TransitiveAccess.SharedServicesOf(state, linked).Concat(TransitiveAccess.DependentServicesOf(state, linked)));
-        var specs = group.SelectMany(linked => TransitiveAccess.SpecsInUse(state, linked)).ToArray();
-        var specNeeds = specs.SelectMany(spec => HostPermissions.Of(spec, state, apiPort: null));
-        var nodeNeeds = group.SelectMany(linked => state.TasksOf(linked.Id).Values)
+        var linkedServices = TransitiveAccess.TransitiveClosure(service, other =>
+            TransitiveAccess.SharedServicesOf(state, other).Concat(TransitiveAccess.DependentServicesOf(state, other)));
+        var specs = linkedServices.SelectMany(linked => TransitiveAccess.SpecsInUse(state, linked)).ToArray();
+        var specPermissions = specs.SelectMany(spec => HostPermissions.Of(spec, state, apiPort: null));
+        var nodePermissions = linkedServices.SelectMany(linked => state.TasksOf(linked.Id).Values)
             .Where(other => !other.Status.State.IsTerminal())
             .SelectMany(other => TransitiveAccess.HostAccessOnNode(state, other));
         var accounts = specs.Select(spec => state.AccountOf(spec)?.Id).OfType<string>();
-        return specNeeds.Concat(nodeNeeds).Select(need => need.Kind).Concat(accounts);
+        return specPermissions.Concat(nodePermissions).Select(permission => permission.Kind).Concat(accounts);
     }
 }

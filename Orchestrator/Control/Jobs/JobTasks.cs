@@ -4,7 +4,6 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>Reconciles a job's tasks. A run is like a Kubernetes Job: each of its slots must complete once.</summary>
-/// <remarks><see cref="JobRun.Revision"/> is the number of the revision that a run's tasks use.</remarks>
 internal static class JobTasks
 {
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -16,7 +15,7 @@ internal static class JobTasks
             else
                 plan.TryStop(task, StopCause.RunEnded, TaskState.Remove);
         Scaling.StopDuplicates(plan, progress);
-        foreach (var run in job.Runs.Where(run => IsActive(service, run)))
+        foreach (var run in job.Runs.Where(run => NeedsTasks(service, run)))
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
                 GlobalTasks.Apply(plan, service.Id, run.Number, run.Revision);
             else
@@ -24,27 +23,26 @@ internal static class JobTasks
         Replacement.Apply(plan, progress);
     }
 
-    /// <summary>An unscheduled global job's last run stays active, so nodes that join later get a task.</summary>
-    private static bool IsActive(Service service, JobRun run) => run.IsActive
+    /// <summary>A run needs tasks until it ends. The last completed run of a global job without a cron schedule still
+    /// needs them, so that nodes that join later get a task.</summary>
+    private static bool NeedsTasks(Service service, JobRun run) => run.IsActive
         || (service.Spec.Mode.Kind == ModeKind.GlobalJob && run.Outcome == JobOutcome.Complete
             && run.Number == service.Job!.LastRun && ServiceOptions.Schedule.Of(service.Spec).Length == 0);
 
+    /// <summary>The cause RunEnded ignores disruption budgets. TryEvict is a stop that records a reason.</summary>
     private static void StopIfObsolete(TaskPlan plan, Service service, JobRun run, ServiceTask task)
     {
         if (task.Desired > TaskState.Complete || task.Status.State == TaskState.Complete)
             return; // already stopping, or has succeeded
         if (plan.CompletedSlots.Contains(task.SlotKey))
-        {
             plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has completed the slot
-            return;
-        }
-        if (!IsActive(service, run))
+        else if (!NeedsTasks(service, run))
             plan.TryEvict(
                 task, StopCause.RunEnded,
                 $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
         else if (task.NodeId is null && task.Revision != run.Revision && !task.Status.State.IsTerminal())
         {
-            plan.TryStop(task, StopCause.RunEnded); // pending with an outdated template
+            plan.TryStop(task, StopCause.RunEnded); // a pending task of an outdated revision
             plan.Create(task.SlotKey, run.Revision, task.Restart);
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob

@@ -5,9 +5,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API, by applying disruption budgets and
-/// the <see cref="StopRules"/>. A task that shares the network or volumes of another task depends on that task, and
-/// stops together with it. Pure.</summary>
+/// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API. Pure. The cause of a stop selects a
+/// <see cref="StopRule"/>, which says which of these checks apply, in this order:
+/// 1. A task that is restoring a database dump keeps running.
+/// 2. The stop must stay within the service's disruption budgets or, if it has none, within the default limits.
+/// 3. Peers, which are separate services that form one database cluster, stop one at a time.
+/// 4. A drain stops a database's primary after its standbys, so that it fails over only once.
+/// A task that shares the network or volumes of another task depends on it, and stops together with it.</summary>
 /// <remarks>Use one instance per decision, because each admitted stop counts against the later ones. Propose
 /// <see cref="Preconditions"/> in the same transaction as the stops.</remarks>
 public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
@@ -15,31 +19,31 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     /// <summary>Keeps the update steps of a large service from writing all of its task IDs to the Raft log.</summary>
     private const int MaxPreconditions = 256;
 
-    private readonly StateSnapshot _state = snapshot.AllNamespaces;
     private readonly Dictionary<ServiceId, ReadyReplicas> _replicas = [];
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _peers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>The services whose ready tasks must not change before the admitted stops are committed.</summary>
-    private readonly Dictionary<ServiceId, bool> _requiresAllTasksByService = [];
+    /// <summary>The services whose ready tasks are guarded by preconditions. The value is true to guard all of those
+    /// tasks, and false to guard only the ones that a concurrent backup or move could stop.</summary>
+    private readonly Dictionary<ServiceId, bool> _guardsAllTasksByService = [];
 
     private bool _waitsForRestoreOrPeer;
 
-    private ILookup<(string Namespace, string Budget), Service> ByBudget => field ??= _state.Services.Values
+    private ILookup<(string Namespace, string Budget), Service> ByBudget => field ??= State.Services.Values
         .SelectMany(service => DisruptionBudget.Of(service.Spec), (service, budget) => (service, budget.Name))
         .ToLookup(item => (item.service.Namespace, item.Name), item => item.service);
 
     private PrimaryLast DrainOrder =>
-        field ??= new(_state, standby => IsReady(standby) && NodeEviction.IsDrained(_state, standby));
+        field ??= new(State, standby => IsReady(standby) && NodeEviction.IsDrained(State, standby));
 
-    public StateSnapshot State => _state;
+    public StateSnapshot State { get; } = snapshot.AllNamespaces;
 
     public DateTimeOffset Now => now;
 
     /// <summary>Whether to retry a rejected stop on a timer, because it awaits a restore or another service.</summary>
-    public bool NeedsPolling => _waitsForRestoreOrPeer || SpansServices;
+    public bool NeedsPolling => _waitsForRestoreOrPeer || HasCheckedSeveralServices;
 
-    private bool SpansServices => _replicas.Count > 1;
+    private bool HasCheckedSeveralServices => _replicas.Count > 1;
 
     public static bool HasBudget(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
@@ -49,40 +53,39 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     /// <returns>why the tasks must keep running; null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
-        // Check for a running restore first, because it also delays the stops that ignore budgets.
+        // A running restore also delays the stops that ignore budgets.
         var rule = StopRules.Of(cause);
         if (rule.WaitsForRestore && VolumeBeingRestored(tasks) is { } volume)
         {
             _waitsForRestoreOrPeer = true;
             return VolumeLocks.ReasonOf(volume);
         }
-        if (rule.Budget is BudgetRule.Ignored or BudgetRule.Preferred)
+        if (!EnforcesBudgets(rule))
             return null;
-        var serving = ServingTasksOf(tasks, rule);
-        if ((FirstViolation(serving, rule) ?? PeerWaitReason(serving, rule)) is { } reason)
+        var counted = CountedTasksOf(tasks, rule);
+        if ((FirstViolation(counted, rule) ?? PeerWaitReason(counted, rule)) is { } reason)
             return reason;
-        // A drain stops a database's primary after its standbys, so that it fails over only once.
-        var drainsPrimary = serving.Any(task => task.Status.IsPrimary && NodeEviction.IsDrained(_state, task));
-        return rule.PrimaryLast && drainsPrimary ? DrainOrder.ReasonToWait(serving) : null;
+        var drainsPrimary = counted.Any(task => task.Status.IsPrimary && NodeEviction.IsDrained(State, task));
+        return rule.PrimaryLast && drainsPrimary ? DrainOrder.ReasonToWait(counted) : null;
     }
 
     /// <summary>Whether the stop would exceed a budget, even if its cause may do so as a last resort.</summary>
     public bool ExceedsBudget(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
         var rule = StopRules.Of(cause);
-        return rule.Budget != BudgetRule.Ignored && tasks.Any(task => HasBudget(_state, task))
-            && FirstViolation(ServingTasksOf(tasks, rule), rule) is not null;
+        return rule.Budget != BudgetRule.Ignored && tasks.Any(task => HasBudget(State, task))
+            && FirstViolation(CountedTasksOf(tasks, rule), rule) is not null;
     }
 
-    /// <summary>Counts the tasks as stopped, unless they must wait. Issues no <see cref="StopPermit"/>.</summary>
+    /// <summary>Counts the tasks as stopped in later checks, unless they must wait. The caller stops them.</summary>
     /// <inheritdoc cref="ReasonToWait"/>
     public string? Admit(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
         if (ReasonToWait(tasks, cause) is { } reason)
             return reason;
         var rule = StopRules.Of(cause);
-        if (rule.Budget >= BudgetRule.AtLeastOne) // budgets are enforced, not ignored or merely preferred
-            AddPreconditions(ServingTasksOf(tasks, rule), rule);
+        if (EnforcesBudgets(rule))
+            AddPreconditions(CountedTasksOf(tasks, rule), rule);
         CountAsStopped(tasks);
         return null;
     }
@@ -90,16 +93,16 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     /// <summary>Records tasks that the same decision stops regardless of budgets.</summary>
     public void CountAsStopped(IEnumerable<ServiceTask> tasks)
     {
-        foreach (var task in WithDependents(_state, tasks))
+        foreach (var task in WithDependents(State, tasks))
             if (_stopped.Add(task.Id))
                 _replicas.GetValueOrDefault(task.ServiceId)?.Remove(task);
     }
 
     /// <summary>Optimistic concurrency checks on the ready tasks that the admitted stops rely on. If two decisions
     /// race, each stops a task that the other one requires unchanged, so the store accepts only the first.</summary>
-    public IEnumerable<Change> Preconditions() => _requiresAllTasksByService
-        .SelectMany(pair => RequiredTasksOf(pair.Key, requiresAll: pair.Value))
-        .SelectMany(task => WithDependencies(_state, task)).DistinctBy(task => task.Id).Select(Change.Precondition);
+    public IEnumerable<Change> Preconditions() => _guardsAllTasksByService
+        .SelectMany(pair => GuardedTasksOf(pair.Key, guardsAll: pair.Value))
+        .SelectMany(task => WithDependencies(State, task)).DistinctBy(task => task.Id).Select(Change.Precondition);
 
     public static IEnumerable<ServiceTask> WithDependents(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         tasks.SelectMany(task => WithDependents(state, state.DependentTasksOf(task.Id).Values).Prepend(task));
@@ -109,33 +112,36 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         (task.Allocation?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).OfType<ServiceTask>()
         .SelectMany(owner => WithDependencies(state, owner)).Prepend(task);
 
+    private static bool EnforcesBudgets(StopRule rule) => rule.Budget is BudgetRule.AtLeastOne or BudgetRule.Strict;
+
+    private static bool IsBackupOrMove(StopRule rule) => rule.StopConcurrency == StopConcurrency.OneByOne;
+
     private static string Replicas(int count) => count == 1 ? "1 replica" : $"{count} replicas";
 
-    /// <param name="requiresAll">if false, returns only the tasks that a concurrent backup or move could stop</param>
-    private IEnumerable<ServiceTask> RequiredTasksOf(ServiceId service, bool requiresAll)
+    private IEnumerable<ServiceTask> GuardedTasksOf(ServiceId service, bool guardsAll)
     {
-        if (requiresAll)
+        if (guardsAll)
             return ReplicasOf(service).Tasks;
-        return _state.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(MayUseLockedVolume);
+        return State.Volumes.IsEmpty ? [] : ReplicasOf(service).Tasks.Where(MayUseLockedVolume);
     }
 
-    private Volume? VolumeBeingRestored(IEnumerable<ServiceTask> tasks) => _state.Volumes.IsEmpty
+    private Volume? VolumeBeingRestored(IEnumerable<ServiceTask> tasks) => State.Volumes.IsEmpty
         ? null
-        : tasks.Select(task => VolumeLocks.DumpTargetOf(_state, task)).FirstOrDefault(volume => volume is not null);
+        : tasks.Select(task => VolumeLocks.DumpTargetOf(State, task)).FirstOrDefault(volume => volume is not null);
 
-    private string? FirstViolation(ServiceTask[] serving, StopRule rule)
+    private string? FirstViolation(ServiceTask[] counted, StopRule rule)
     {
-        var ids = serving.Select(task => task.Id).ToHashSet();
-        return LimitsOf(serving, rule).Select(limit => ViolationOf(limit, serving, ids))
+        var ids = counted.Select(task => task.Id).ToHashSet();
+        return LimitsOf(counted, rule).Select(limit => ViolationOf(limit, counted, ids))
             .FirstOrDefault(text => text is not null);
     }
 
-    private string? ViolationOf(Limit limit, ServiceTask[] serving, HashSet<TaskId> servingIds)
+    private string? ViolationOf(Limit limit, ServiceTask[] counted, HashSet<TaskId> countedIds)
     {
-        var stopping = SlotsLeftUnready(serving.Where(task => limit.Services.Contains(task.ServiceId)), servingIds);
-        // A slot whose task is still starting is already unavailable. Subtract it, so that it does not count twice.
-        var othersDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable)
-            - stopping.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
+        var stopping = SlotsLeftUnready(counted.Where(task => limit.Services.Contains(task.ServiceId)), countedIds);
+        var alreadyDown = limit.Services.Sum(service => ReplicasOf(service).Unavailable);
+        // A stopping slot whose task is still starting is also already down, and must not count twice.
+        var othersDown = alreadyDown - stopping.Count(task => !ReplicasOf(task.ServiceId).IsReady(task.SlotKey));
         if (stopping.Length == 0 || othersDown + stopping.Length <= limit.Max)
             return null;
         if (othersDown == 0)
@@ -150,19 +156,18 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
             .DistinctBy(task => (task.ServiceId, task.SlotKey)),
     ];
 
-    /// <summary>Peers are separate services that form one database cluster. They must stop one at a time.</summary>
-    private string? PeerWaitReason(ServiceTask[] serving, StopRule rule)
+    private string? PeerWaitReason(ServiceTask[] counted, StopRule rule)
     {
-        var withPeers = Array.FindAll(serving, task => !PeersOf(task, rule).IsEmpty);
+        var withPeers = Array.FindAll(counted, task => !PeersOf(task, rule).IsEmpty);
         if (withPeers.Length == 0)
             return null;
-        foreach (var task in SlotsLeftUnready(withPeers, [.. serving.Select(item => item.Id)]))
+        foreach (var task in SlotsLeftUnready(withPeers, [.. counted.Select(item => item.Id)]))
         {
-            if (rule.StopConcurrency != StopConcurrency.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
-                continue; // parallelism 0 lets all peers stop at once, except for a backup or move
+            if (!IsBackupOrMove(rule) && ParallelismOf(State.Service(task.ServiceId)!) == 0)
+                continue; // update parallelism 0 lets all peers stop at once
             var awaited = PeersOf(task, rule)
-                .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
-                .FirstOrDefault(other => PeerOutages.MustWaitFor(_state, other, task, IsReady, now));
+                .Where(other => !Array.Exists(counted, item => item.ServiceId == other.Id))
+                .FirstOrDefault(other => PeerOutages.MustWaitFor(State, other, task, IsReady, now));
             if (awaited is null)
                 continue;
             _waitsForRestoreOrPeer = true;
@@ -177,39 +182,39 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
         if (rule.StopConcurrency == StopConcurrency.None)
             return [];
         if (!_peers.TryGetValue(task.ServiceId, out var others))
-            _peers[task.ServiceId] = others = DatabasePeers.OthersOf(_state, _state.Service(task.ServiceId)!);
+            _peers[task.ServiceId] = others = DatabasePeers.OthersOf(State, State.Service(task.ServiceId)!);
         return others;
     }
 
-    private void AddPreconditions(ServiceTask[] serving, StopRule rule)
+    private void AddPreconditions(ServiceTask[] counted, StopRule rule)
     {
-        foreach (var task in serving)
-            _requiresAllTasksByService.TryAdd(task.ServiceId, false);
+        foreach (var task in counted)
+            _guardsAllTasksByService.TryAdd(task.ServiceId, false);
         // The updates and drains of one service are decided sequentially by its reconciler and cannot race each other,
         // so a large service does not need a precondition on every task.
-        var isSequential = rule.StopConcurrency == StopConcurrency.Parallelism && !SpansServices;
-        foreach (var service in LimitsOf(serving, rule).SelectMany(limit => limit.Services))
+        var isSequential = rule.StopConcurrency == StopConcurrency.Parallelism && !HasCheckedSeveralServices;
+        foreach (var service in LimitsOf(counted, rule).SelectMany(limit => limit.Services))
             if (!isSequential || ReplicasOf(service).Expected <= MaxPreconditions)
-                _requiresAllTasksByService[service] = true;
-        foreach (var peer in serving.SelectMany(task => PeersOf(task, rule)))
-            _requiresAllTasksByService[peer.Id] = true;
+                _guardsAllTasksByService[service] = true;
+        foreach (var peer in counted.SelectMany(task => PeersOf(task, rule)))
+            _guardsAllTasksByService[peer.Id] = true;
     }
 
     private static int ParallelismOf(Service service) =>
         (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
     private bool MayUseLockedVolume(ServiceTask task) =>
-        (HasDependencies(task) || _state.SpecOf(task).Template.HasMounts())
-        && _state.VolumesOn(task.NodeId!.Value).Any(volume => volume.Lock is not null);
+        (HasDependencies(task) || State.SpecOf(task).Template.HasMounts())
+        && State.VolumesOn(task.NodeId!.Value).Any(volume => volume.Lock is not null);
 
     private static bool HasDependencies(ServiceTask task) => task.Allocation is { Shared.IsEmpty: false };
 
-    /// <summary>The tasks whose stop reduces availability. Unready tasks are excluded, so that an update can repair a
-    /// broken service. A backup or move (OneByOne) repairs nothing, so it also counts the starting tasks.</summary>
-    private ServiceTask[] ServingTasksOf(IEnumerable<ServiceTask> tasks, StopRule rule) =>
+    /// <summary>The stopping tasks that count against a limit. Unready tasks do not, so that an update can repair a
+    /// broken service. A backup or move repairs nothing, so it also counts the tasks that are starting.</summary>
+    private ServiceTask[] CountedTasksOf(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
-        .. WithDependents(_state, tasks).Where(task => _state.Service(task.ServiceId) is not null
-            && (IsReady(task) || (rule.StopConcurrency == StopConcurrency.OneByOne && IsStarting(task)))),
+        .. WithDependents(State, tasks).Where(task => State.Service(task.ServiceId) is not null
+            && (IsReady(task) || (IsBackupOrMove(rule) && IsStarting(task)))),
     ];
 
     private bool IsStarting(ServiceTask task) =>
@@ -217,8 +222,8 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
 
     /// <summary>The task is ready, and neither it nor a dependency is stopping. <c>Run: 0</c> excludes jobs.</summary>
     private bool IsReady(ServiceTask task) => task is { Run: 0, Status.IsServing: true, NodeId: { } node }
-        && _state.Node(node) is { IsDown: false }
-        && (HasDependencies(task) ? WithDependencies(_state, task).All(IsNotStopping) : IsNotStopping(task));
+        && State.Node(node) is { IsDown: false }
+        && (HasDependencies(task) ? WithDependencies(State, task).All(IsNotStopping) : IsNotStopping(task));
 
     private bool IsNotStopping(ServiceTask task) =>
         task.Suspension is null && !ReservationTable.IsStopping(task) && !_stopped.Contains(task.Id);
@@ -226,18 +231,18 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     private ReadyReplicas ReplicasOf(ServiceId service)
     {
         if (!_replicas.TryGetValue(service, out var replicas))
-            _replicas[service] = replicas = new(_state, _state.Service(service)!, IsReady);
+            _replicas[service] = replicas = new(State, State.Service(service)!, IsReady);
         return replicas;
     }
 
     private IEnumerable<Limit> LimitsOf(ServiceTask[] tasks, StopRule rule) =>
-        tasks.DistinctBy(task => task.ServiceId).SelectMany(task => HasBudget(_state, task)
-            ? BudgetsOf(_state.Service(task.ServiceId)!, rule)
-            : DefaultLimitsOf(_state.Service(task.ServiceId)!, rule));
+        tasks.DistinctBy(task => task.ServiceId).SelectMany(task => HasBudget(State, task)
+            ? BudgetsOf(State.Service(task.ServiceId)!, rule)
+            : DefaultLimitsOf(State.Service(task.ServiceId)!, rule));
 
     private IEnumerable<Limit> BudgetsOf(Service service, StopRule rule)
     {
-        var allowsOneStop = rule.Budget == BudgetRule.AtLeastOne;
+        var allowsOneStop = rule.Budget == BudgetRule.AtLeastOne; // even under a budget of 0, to allow progress
         foreach (var budget in DisruptionBudget.Of(service.Spec))
         {
             ServiceId[] covered = [.. ByBudget[(service.Namespace, budget.Name)].Select(item => item.Id).Distinct()];
@@ -255,10 +260,10 @@ public sealed class DisruptionCheck(StateSnapshot snapshot, DateTimeOffset now)
     private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;
-        if (rule.StopConcurrency == StopConcurrency.OneByOne)
+        if (IsBackupOrMove(rule))
             return [new([service.Id], 1, true, $"service {name} stops one replica at a time (see --max-unavailable)")];
         var parallelism = ParallelismOf(service);
-        if (rule.StopConcurrency == StopConcurrency.None || parallelism == 0 || _state.Volumes.IsEmpty
+        if (rule.StopConcurrency == StopConcurrency.None || parallelism == 0 || State.Volumes.IsEmpty
             || !ReplicasOf(service.Id).IsInterruptedByVolumeOperation)
             return [];
         return [new([service.Id], parallelism, true, $"a backup, restore or move has interrupted service {name}")];

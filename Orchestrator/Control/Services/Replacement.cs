@@ -2,10 +2,7 @@ using Orchestrator.Control.Nodes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Replaces tasks that have ended but are desired to run, and tasks that must leave their node. A task needs no
-/// replacement if it has a successor: a new task that an update or a move has already created for its slot.
-/// </summary>
+/// <summary>Replaces tasks that have ended but are desired to run, and tasks that must leave their node.</summary>
 internal static class Replacement
 {
     public static void Apply(TaskPlan plan, UpdateProgress progress)
@@ -13,6 +10,8 @@ internal static class Replacement
         var replacements = progress.Replacements();
         foreach (var task in plan.Active)
         {
+            // An update or a move may have created the replacement already. If the update is still retrying that new
+            // task, which can take minutes, it does not count and the old task is restarted.
             var hasReplacement = progress.MustBeReplaced(task)
                 && replacements.TryGetValue(progress.SlotOf(task), out var next)
                 && !progress.RestartsDuringRetry(task, next);
@@ -25,8 +24,8 @@ internal static class Replacement
             }
             else if (progress.IsAbandonedTask(task))
             {
-                // The update has failed. The slot returns to the previous template, without the failed one's delay.
-                if (plan.TryStop(task, StopCause.Update))
+                // The update failed before this task ran. The slot returns to the previous revision with no delay.
+                if (plan.TryStop(task, StopCause.Update)) // a disruption budget may reject the stop
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now) with { NotBefore = plan.Now });
             }
             else if (NodeEviction.MustLeave(plan, task))
@@ -35,7 +34,7 @@ internal static class Replacement
                 if (plan.TryStop(task, cause) && !hasReplacement)
                     CreateFor(plan, progress, task, RecordWithoutFailure(task, plan.Now));
             }
-            else if (task.Eviction is { IsGraceful: false }) // does not wait for a successor
+            else if (task.Eviction is { IsGraceful: false }) // stops before its replacement runs
                 Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         }
     }
@@ -51,7 +50,7 @@ internal static class Replacement
 
     private static void Restart(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
-        // A different template did not cause this failure, so it skips the restart delay.
+        // The restart delay is skipped if the replacement gets another node or another revision.
         if (NodeEviction.MustLeave(plan, task) || progress.RevisionFor(task) != task.Revision)
             Replace(plan, progress, task, RecordWithoutFailure(task, plan.Now));
         else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
@@ -62,12 +61,12 @@ internal static class Replacement
     }
 
     /// <summary>Creates tasks for empty slots. Each starts once its predecessor has freed ports and volumes.</summary>
-    public static void FillSlots(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong template)
+    public static void FillSlots(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong revision)
     {
         var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
             .ToLookup(task => task.SlotKey);
         foreach (var slot in slots)
-            plan.Create(slot, template,
+            plan.Create(slot, revision,
                 stopping[slot].FirstOrDefault() is { } former ? RecordWithoutFailure(former, plan.Now) : null);
     }
 
@@ -77,9 +76,9 @@ internal static class Replacement
         Replaces = task.Id,
         // A pending restart delay carries over.
         NotBefore = task.Restart is { } waiting && waiting.NotBefore > now ? waiting.NotBefore : now,
-        Failures = task.Restart?.Failures ?? 0,
-        Attempts = task.Restart?.Attempts ?? [],
-        Failed = task.Restart?.Failed ?? 0,
+        Failures = task.Restart?.Failures ?? 0, // consecutive failures
+        Attempts = task.Restart?.Attempts ?? [], // restarts within the restart policy's window
+        Failed = task.Restart?.Failed ?? 0, // failed tasks of this slot in a job's run
     };
 
     private static void Replace(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
@@ -88,6 +87,7 @@ internal static class Replacement
         CreateFor(plan, progress, task, restart);
     }
 
+    /// <summary>Creates the replacement, which records the time at which an update failed in this slot.</summary>
     internal static void CreateFor(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart) =>
         plan.Create(
             task.SlotKey, progress.RevisionFor(task), restart with { UpdateFailedAt = progress.FailureToRecord(task) });

@@ -38,7 +38,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     public Service Service => service;
 
-    /// <summary>Set if the deployment then prunes services, so new tasks must outlast the monitor period.</summary>
+    /// <summary>Set if services are pruned next. Pruning waits until new tasks outlast the monitor period.</summary>
     public bool IsMonitored { get; init; }
 
     public List<ServiceTask> Tasks => field ??= Active.FindAll(new UpToDate(_state, service).Includes);
@@ -75,8 +75,8 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
     private bool NeedsMonitoring =>
         IsMonitored || !service.PendingRoutes.IsEmpty || service.Spec.Update?.Monitor is not null;
 
-    /// <summary>How long a task must run to be stable. A rolling update has already monitored its tasks.</summary>
-    private TimeSpan MinRunTime =>
+    /// <summary>The monitor period applies only if no rolling update has monitored the tasks already.</summary>
+    private TimeSpan RequiredUptime =>
         NeedsMonitoring && service.UpdateStatus is null && MonitorPeriod > StableTime ? MonitorPeriod : StableTime;
 
     private string? AwaitedJobReason => OneShots.AwaitedBy(_state, service) is { } name ? $"waiting for {name}" : null;
@@ -102,7 +102,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         if (!AreAllTasksReplacedAndReady())
             return new(RolloutStage.Pending, AwaitedJobReason ?? "");
         var stableAt = Tasks.Where(task => task.Status.IsServing)
-            .Max(task => HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + MinRunTime);
+            .Max(task => HasCrashed(task) ? RecoveredAt(task) : task.RunningSince + RequiredUptime);
         if (stableAt > context.Now)
             return new(RolloutStage.Pending, "waiting to confirm that the tasks are stable", stableAt);
         return HasAllTasks() ? RolloutStatus.Ready : RolloutStatus.Pending;
@@ -135,7 +135,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         var failedPredecessors = _state.TasksOf(service.Id).Values.Where(
             other => other.SlotKey == task.SlotKey && other.Revision == task.Revision && TaskExits.HasFailed(other));
         var runTimes = failedPredecessors.Select(other => other.Meta.UpdatedAt - other.RunningSince);
-        var longestRun = runTimes.Where(runTime => runTime < Defaults.StableRun).Max();
+        var longestRun = runTimes.Where(runTime => runTime < Defaults.StableRun).Max(); // longer runs were healthy
         var margin = MonitorPeriod > StableTime ? MonitorPeriod : StableTime;
         return (task.RunningSince ?? task.Meta.UpdatedAt) + (longestRun ?? TimeSpan.Zero) + margin;
     }

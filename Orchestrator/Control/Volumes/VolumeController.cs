@@ -2,11 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>
-/// Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.
-/// Each record describes one node's copy of a volume. A copy is active while tasks may mount it, and stale once it has
-/// been replaced. This controller also unlocks a copy when the backup, restore or move that locked it has ended.
-/// </summary>
+/// <summary>Reconciles a node's stored volume records with the volumes that the node reports. The keys are node IDs.
+/// A record describes one node's copy of a volume. A copy is active while tasks may mount it, and stale once replaced.
+/// A copy that is being deleted has a removal ID, under which its node reports the result. A tombstone only records a
+/// past deletion. A backup, restore or move locks a copy, and this controller unlocks it once that has ended.</summary>
 public sealed class VolumeController : IController
 {
     public string Name => "volumes";
@@ -20,7 +19,7 @@ public sealed class VolumeController : IController
     /// <summary>Finds hosts that rejoined with a new ID. Their old node may be marked down before or after.</summary>
     private static IEnumerable<string> RejoinedNodes(StateChange change)
     {
-        if (change.Snapshot.Placements.IsEmpty)
+        if (change.Snapshot.Placements.IsEmpty) // no service is pinned to an old node ID, so nothing needs a transfer
             yield break;
         var changed = change.Keys?.Where(key => key.Table == Table.Nodes).Select(key => key.Key).ToHashSet();
         if (changed is { Count: 0 })
@@ -104,20 +103,22 @@ public sealed class VolumeController : IController
             return; // a volume restore is about to replace the copy, or may have to roll back to it
         if (isNodeLost && FindRejoinedNode(state, changeSet, volume) is { } rejoined)
         {
+            // The node ID is part of the key, so a new record (version 0) replaces the old one. The data is the same.
             changeSet.Delete(volume);
-            changeSet.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id });
+            var moved = volume with { Meta = volume.Meta with { Version = 0 }, NodeId = rejoined.Id };
+            changeSet.PutKeepingGeneration(moved);
         }
         else if (WasDeletedThroughDocker(state, changeSet, volume))
             changeSet.Delete(volume);
         else if (node is not null)
             ApplyReport(changeSet, volume, node);
         // The node was removed. A record that a task needs is kept, so that the task waits instead of starting empty.
-        else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
+        else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true }) // no replica uses this copy
             changeSet.Delete(volume);
     }
 
-    /// <summary>Whether a stale copy was deleted through Docker while an intact active copy exists. Without such a
-    /// copy the record is kept: it marks a <c>volume reset</c>, and the engine's disk may only be unmounted.</summary>
+    /// <summary>Whether a stale copy was deleted through Docker while an intact active copy exists. Otherwise the
+    /// record is kept: it documents a <c>volume reset</c>, and the node's disk might merely be unmounted.</summary>
     private static bool WasDeletedThroughDocker(StateSnapshot state, VolumeChangeSet changeSet, Volume volume)
     {
         if (volume is not { IsStale: true, Lock: null, RemovalId.Length: 0 }
@@ -134,7 +135,7 @@ public sealed class VolumeController : IController
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
         var removalResult = inventory?.Removals.FirstOrDefault(removal => removal.RemovalId == volume.RemovalId);
-        var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the engine's volume is labelled with this ID
+        var isLabelled = volume.IsLabelled || found?.Id == volume.Id; // the Docker volume has the record's ID as label
         // An existing volume with a non-local driver is not tied to this node, so it needs no record.
         var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
         if (removalResult is { Error.Length: 0 } || isRemote)
@@ -150,7 +151,8 @@ public sealed class VolumeController : IController
             changeSet.Put(volume with { IsLabelled = isLabelled, Hostname = node.Description.Hostname });
     }
 
-    /// <summary>Whether tasks began to use the other copy while the removal was pending.</summary>
+    /// <summary>Whether tasks began to use the other copy while the removal was pending. That copy is then on the same
+    /// node, or is bound (it serves all tasks, as the removed copy did), or serves one of the same replicas.</summary>
     private static bool Replaces(Volume other, Volume removed) => other.IsActive
         && (other.NodeId == removed.NodeId || (other.IsBound && !removed.IsPerNode)
             || other.Slots.Intersect(removed.Slots).Any());

@@ -7,9 +7,9 @@ namespace Orchestrator.Control.Volumes;
 /// <param name="Waiting">why the tasks may not stop yet, in which case nothing was changed; otherwise null</param>
 internal sealed record LockStopResult(ImmutableArray<Change> Changes, string? Waiting);
 
-/// <summary>Locks a node's copy of a volume for a backup, restore or move, by setting <see cref="Volume.Lock"/>.
-/// Placing a task updates the same record, so a placement and a lock cannot commit concurrently. A lock can stop a
-/// task by evicting it, or by suspending it, which keeps its containers. Pure.</summary>
+/// <summary>Locks a node's instance of a volume (a copy) for a backup, restore or move. Placing a task updates the same
+/// record, so a placement and a lock cannot commit concurrently. A lock can stop a task by evicting it, or by
+/// suspending it, which keeps its containers. Only an active copy can be mounted. Pure.</summary>
 public static class VolumeLocks
 {
     /// <returns>why no other operation may use the copy; null if it is not locked</returns>
@@ -23,9 +23,9 @@ public static class VolumeLocks
 
     /// <summary>Finds a job's task that uses a copy. Stopping it would rerun it, so callers wait or fail.</summary>
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
-        copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
+        copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0); // only jobs have runs
 
-    /// <summary>The copy into which this task, or a task that shares its network or volumes, is loading a database
+    /// <summary>The copy into which this task, or a task that shares its network or volumes, is restoring a database
     /// dump; null if there is none. Stopping the task would leave the database partly restored.</summary>
     public static Volume? DumpTargetOf(StateSnapshot state, ServiceTask task)
     {
@@ -52,20 +52,20 @@ public static class VolumeLocks
             changeSet.Put(copy with { Lock = volumeLock with { StopsTasks = false } });
     }
 
-    /// <summary>Locks the copies and stops their tasks, if the stop rules and disruption budgets allow it. The stop is
-    /// not counted as a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
+    /// <summary>Locks the copies and stops their tasks, if the disruption check permits it. The stop is not counted as
+    /// a failure. Check <see cref="ReasonOf"/> and <see cref="JobUsing"/> first.</summary>
     internal static LockStopResult Stop(StateSnapshot state, VolumeChangeSet changeSet, IReadOnlyList<Volume> copies,
         VolumeLock volumeLock, StopCause cause, DateTimeOffset now)
     {
-        var budgets = new DisruptionCheck(state, now);
+        var check = new DisruptionCheck(state, now);
         ServiceTask[] users = [.. copies.SelectMany(copy => UsersOf(state, copy))];
-        if (StopPermit.Request(budgets, users, cause, out var reason) is not { } permit)
+        if (StopPermit.Request(check, users, cause, out var reason) is not { } permit)
             return new([], reason);
         var stopping = volumeLock with { StopsTasks = true };
         foreach (var copy in copies)
             changeSet.Put(copy with { Lock = stopping });
         return new(
-            [.. budgets.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
+            [.. check.Preconditions(), .. Suspensions.StopMountingTasks(state, copies, stopping, permit, now)], null);
     }
 
     /// <summary>Whether the replica is unavailable because a lock has stopped this task or its predecessor.</summary>
@@ -77,7 +77,7 @@ public static class VolumeLocks
         task is { Status.State: < TaskState.Running, Restart: { } restart }
         && state.Task(restart.Replaces) is { } old && EvictedByLock(old);
 
-    /// <summary>The copy's node is ready, and reports every task that uses the copy as ended or suspended.</summary>
+    /// <summary>The copy's node is ready, reports all users as ended or suspended, and has resumed none.</summary>
     public static bool AreUsersStopped(StateSnapshot state, Volume copy) =>
         copy.Lock is { StopsTasks: true, IsBroken: false }
         && state.Node(copy.NodeId) is { IsReady: true } && UsersOf(state, copy).All(Suspensions.IsStopped);
@@ -96,7 +96,7 @@ public static class VolumeLocks
                 + $"--node {copy.Hostname} --copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}",
         })).Concat(DumpLoads.UndoUnfinished(state));
 
-    /// <summary>Unlocks the copy. If it is incomplete (only partly written), it is also marked for deletion.</summary>
+    /// <summary>Unlocks the copy. If it is only partly written, a removal ID also requests its deletion.</summary>
     internal static Volume Release(VolumeChangeSet changeSet, Volume copy) => changeSet.Put(copy with
     {
         Lock = null,

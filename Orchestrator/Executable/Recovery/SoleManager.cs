@@ -25,7 +25,8 @@ internal static class SoleManager
         // A node may have volumes that the backup lacks. Tasks with volumes wait until each node reports its volumes.
         if (isRestore && state.Format >= Formats.DataSafety)
             nodes = nodes.UnionBy(NodesToMarkUnreported(state), node => node.Id).Select(PendingReports.MarkUnreported);
-        // A volume that was still incomplete at backup time may have the current data now, so it is unlocked.
+        // A move or restore may have finished writing its target volume since the backup, so the target is unlocked.
+        // Any other volume may have been created on its node since, so it must not be created again as an empty one.
         var volumes = VolumeLocks.AfterRecovery(state).Concat(isRestore ? PendingReports.AssumeCreated(state) : []);
         return Transaction.Of(
         [

@@ -11,17 +11,17 @@ internal static class NodeProblems
 
     public static IEnumerable<Problem> Of(StateSnapshot state, GroupStatus group)
     {
-        if (group.FaultTolerance < 0)
+        if (group.FaultTolerance < 0) // Raft has lost its quorum
             yield return OfQuorum(state, group);
         var usesNetworks = UsesNetworks(state);
         foreach (var node in state.Nodes.Values)
         {
             if (node.CloneAddress.Length > 0)
-                yield return OfClone(node);
-            foreach (var problem in node.IsReady ? OfReady(node, group) : OfAbsent(node, group))
+                yield return CloneProblem(node);
+            foreach (var problem in node.IsReady ? ReadyNodeProblems(node, group) : UnreadyNodeProblems(node, group))
                 yield return problem;
             if (usesNetworks && node is { IsReady: true, Description.Networking: { } networking })
-                foreach (var problem in OfNetworking(node, networking))
+                foreach (var problem in NetworkProblems(node, networking))
                     yield return problem;
         }
     }
@@ -40,13 +40,13 @@ internal static class NodeProblems
             + "init --force-new-cluster on this one"));
     }
 
-    private static Problem OfClone(Node node) => Problem.Of(ProblemKind.Clone, node, new(Severity.Warn, "nodes",
+    private static Problem CloneProblem(Node node) => Problem.Of(ProblemKind.Clone, node, new(Severity.Warn, "nodes",
         $"the host at {node.CloneAddress} is a clone of node {node.Description.Hostname}",
         "it connects with the same identity, and is refused",
         $"on the host at {node.CloneAddress}, run swarmnet leave --force")) with { MayBeTransient = false };
 
     /// <summary>A worker that has left, or was drained for maintenance, is not reported.</summary>
-    private static IEnumerable<Problem> OfAbsent(Node node, GroupStatus group)
+    private static IEnumerable<Problem> UnreadyNodeProblems(Node node, GroupStatus group)
     {
         var isManager = group.MemberOf(node.Id) is not null;
         if (!isManager && (node.Status.HasLeft || node.Spec.Availability == Availability.Drain))
@@ -60,21 +60,20 @@ internal static class NodeProblems
         yield return Problem.Of(ProblemKind.Node, node, finding) with { IsCritical = true };
     }
 
-    private static IEnumerable<Problem> OfReady(Node node, GroupStatus group)
+    private static IEnumerable<Problem> ReadyNodeProblems(Node node, GroupStatus group)
     {
         var (name, labels) = (node.Description.Hostname, node.Description.EngineLabels);
         var member = group.MemberOf(node.Id);
-        if (node.Spec.Role == NodeRole.Manager && group.FaultTolerance >= 0 && member is not { IsVoter: true, IsReachable: true })
+        var canVote = member is { IsVoter: true, IsReachable: true };
+        if (node.Spec.Role == NodeRole.Manager && group.FaultTolerance >= 0 && !canVote)
             yield return Problem.Of(ProblemKind.Manager, node, new(Severity.Warn, "managers",
                 $"manager {name} cannot vote",
                 member is { IsReachable: false } ? $"it is unreachable: {member.Problem}" : "it lacks the Raft log",
                 $"run swarmnet doctor on it; to do without it, run swarmnet node demote {name}"));
         if (node.Description.RuntimeError is { Length: > 0 } error)
             yield return Problem.Of(ProblemKind.Engine, node, new(Severity.Warn, "engine",
-                $"node {name} cannot run tasks", error, "on that host, run systemctl restart docker")) with
-            {
-                IsCritical = true,
-            };
+                $"node {name} cannot run tasks", error, "on that host, run systemctl restart docker"))
+                with { IsCritical = true };
         if (DiskDiagnosis.Full($"node {name}", labels.GetValueOrDefault(LabelNames.DiskFull)) is { } full)
             yield return Problem.Of(ProblemKind.Disk, node, full) with { MayBeTransient = false };
         else if (labels.TryGetValue(LabelNames.DiskPressure, out var shortage))
@@ -85,7 +84,7 @@ internal static class NodeProblems
             yield return Problem.Of(ProblemKind.Memory, node, pressure);
     }
 
-    private static IEnumerable<Problem> OfNetworking(Node node, NodeNetworking networking)
+    private static IEnumerable<Problem> NetworkProblems(Node node, NodeNetworking networking)
     {
         var name = node.Description.Hostname;
         if (networking.Error.Length > 0)

@@ -17,12 +17,12 @@ internal sealed class TaskRunner(
     private readonly Lock _lock = new();
     private readonly Signal _signal = new(agent.Clock);
     private readonly TaskCompletionSource _hasContainer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private TaskAndContainer _view = initial;
+    private TaskAndContainer _state = initial;
 
-    // At most one is set: it cancels the running runtime call at the event that makes the call obsolete.
-    private CancellationTokenSource? _abortOnShutdown; // the task has ended or should stop, for any reason
-    private CancellationTokenSource? _abortOnEnd; // the task has ended or is fenced
-    private CancellationTokenSource? _abortOnFence; // the task is fenced, and its container is not stopped yet
+    // Each cancels the running runtime call when its event makes the call obsolete. At most one is set.
+    private CancellationTokenSource? _abortOnShutdown; // a prepare or sidecar stop: the task has ended or should stop
+    private CancellationTokenSource? _abortOnEnd; // a start: the task has ended or is fenced
+    private CancellationTokenSource? _abortOnFence; // a call that would delay the forced stop of a fenced task
     private DateTimeOffset _inspectedAt;
     private bool _inspectionRequested;
 
@@ -44,40 +44,37 @@ internal sealed class TaskRunner(
         get
         {
             lock (_lock)
-                return _view;
+                return _state;
         }
     }
 
-    public void Assign(Assignment assignment) => ApplyCommand(view => view with { Task = view.Task.Merge(assignment) });
+    public void Assign(Assignment next) => ApplyCommand(state => state with { Task = state.Task.Merge(next) });
 
     /// <inheritdoc cref="TaskRecord.AfterPredecessor"/>
     public void StartAfter(TaskRecord other) =>
-        ApplyCommand(view => view with { Task = view.Task.AfterPredecessor(other) });
+        ApplyCommand(state => state with { Task = state.Task.AfterPredecessor(other) });
 
     /// <summary>Removes a task that the managers have deleted.</summary>
-    public void MarkDeleted() => ApplyCommand(view => view with { Task = view.Task with { IsDeleted = true } });
+    public void MarkDeleted() => ApplyCommand(state => state with { Task = state.Task with { IsDeleted = true } });
 
-    /// <inheritdoc cref="TaskRecord.AtHostShutdown"/>
-    public void EndWithHost() => ApplyCommand(view => view with { Task = view.Task.AtHostShutdown() });
+    /// <summary>Stops the task because the host is shutting down.</summary>
+    public void EndWithHost() => ApplyCommand(state => state with { Task = state.Task.AtHostShutdown() });
 
-    public void Fence(string reason) => ApplyCommand(view =>
-        view with { Task = view.Task with { Fenced = reason, RetryAt = null } });
+    public void Fence(string reason) => ApplyCommand(state =>
+        state with { Task = state.Task with { Fenced = reason, RetryAt = null } });
 
     /// <summary>Skips the backoff: the runtime has recovered, or a dependency is now running.</summary>
-    public void Retry() => ApplyCommand(view =>
+    public void Retry() => ApplyCommand(state =>
     {
         _retryRequested = true;
-        return view with { Task = view.Task with { RetryAt = null } };
+        return state with { Task = state.Task with { RetryAt = null } };
     });
 
     /// <summary>Sets a status that was determined without the runtime, unless the task has changed since.</summary>
-    public void Report(TaskRecord expected, TaskStatus status)
-    {
-        Update(view => ReferenceEquals(view.Task, expected)
-            ? TaskProgress.Invalidate(TaskProgress.ApplyReport(view, new Step.Report(status)))
-            : view);
-        _signal.Set();
-    }
+    public void Report(TaskRecord expected, TaskStatus status) => UpdateAndWake(state =>
+        ReferenceEquals(state.Task, expected)
+            ? TaskProgress.Invalidate(TaskProgress.ApplyReport(state, new Step.Report(status)))
+            : state);
 
     /// <summary>
     /// A suspended task is stopped for an operation on its volume. Once it ends, the managers may switch to another
@@ -94,7 +91,6 @@ internal sealed class TaskRunner(
         _signal.Set();
     }
 
-    /// <summary>Runs until the task is completely removed.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         await using var prober = new TaskProber(agent, OnProbeResult);
@@ -102,22 +98,22 @@ internal sealed class TaskRunner(
         var hasScratch = View.Task.Assignment.Template.AllMounts().Any(PodFeatures.IsScratch);
         while (true)
         {
-            var view = View;
-            await prober.SyncAsync(view);
-            await sidecars.SyncAsync(view);
-            switch (TaskStepper.Next(view.Task, view.Observed, agent.Now))
+            var state = View;
+            await prober.SyncAsync(state);
+            await sidecars.SyncAsync(state);
+            switch (TaskStepper.Next(state.Task, state.Observed, agent.Now))
             {
-                case Step.Forget:
+                case Step.Forget: // the task is deleted, and nothing is left to clean up
                     return;
                 case Step.Report report:
-                    if (MustSaveBefore(report, view.Task))
+                    if (MustSaveBefore(report, state.Task))
                         events.SaveNow();
-                    Update(now => ReferenceEquals(now, view) ? TaskProgress.ApplyReport(now, report) : now);
+                    Update(now => ReferenceEquals(now, state) ? TaskProgress.ApplyReport(now, report) : now);
                     break;
                 case Step.Call call:
                     await CallAsync(call, ct);
                     break;
-                case Step.Wait { Until: null } when hasScratch && view.Task.Status.State.IsTerminal():
+                case Step.Wait { Until: null } when hasScratch && state.Task.Status.State.IsTerminal():
                     await calls.Scratch.DeleteAsync(TaskId, ct); // scratch volumes are Kubernetes' emptyDir
                     hasScratch = false;
                     break;
@@ -128,33 +124,32 @@ internal sealed class TaskRunner(
         }
     }
 
-    private void OnProbeResult(ProbeChange change)
-    {
-        Update(view => TaskProgress.ApplyProbe(view, change));
-        _signal.Set();
-    }
+    private void OnProbeResult(ProbeChange change) => UpdateAndWake(state => TaskProgress.ApplyProbe(state, change));
 
-    private void OnProbeResult(string sidecar, ProbeChange change)
+    private void OnProbeResult(string sidecar, ProbeChange change) =>
+        UpdateAndWake(state => PodProgress.Probed(state, sidecar, change));
+
+    private void UpdateAndWake(Func<TaskAndContainer, TaskAndContainer> change)
     {
-        Update(view => PodProgress.Probed(view, sidecar, change));
+        Update(change);
         _signal.Set();
     }
 
     private async Task CallAsync(Step.Call call, CancellationToken ct)
     {
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var task = Begin(call, abort);
+        var task = RecordCallStart(call, abort);
         try
         {
             if (call is InspectPod)
             {
                 var containers = await calls.InspectPodAsync(task, abort.Token);
-                Update(view => PodProgress.Inspected(view, containers, agent.Moment));
+                Update(state => PodProgress.Inspected(state, containers, agent.Moment));
                 return;
             }
             await BeforeCallAsync(call, task, abort.Token);
             var found = await calls.ExecuteAsync(task, call, abort.Token);
-            Update(view => TaskProgress.ApplySuccess(view, call, found));
+            Update(state => TaskProgress.ApplySuccess(state, call, found));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -162,7 +157,7 @@ internal sealed class TaskRunner(
         }
         catch (RuntimeException e)
         {
-            Update(view => AfterFailure(view, call, e));
+            Update(state => AfterFailure(state, call, e));
             events.CallFailed(TaskId, call, e);
         }
         finally
@@ -185,19 +180,18 @@ internal sealed class TaskRunner(
             await BeforeRestart(task, ct);
     }
 
-    private TaskAndContainer AfterFailure(TaskAndContainer view, Step.Call call, RuntimeException error)
+    private TaskAndContainer AfterFailure(TaskAndContainer state, Step.Call call, RuntimeException error)
     {
-        var failed = TaskProgress.ApplyFailure(view, call, error, agent.Moment);
+        var failed = TaskProgress.ApplyFailure(state, call, error, agent.Moment);
         var skipsBackoff = _retryRequested && error.Failure == RuntimeFailure.Pending;
         return skipsBackoff ? failed with { Task = failed.Task with { RetryAt = null } } : failed;
     }
 
-    /// <summary>Records that a call begins. A container start also records the host's boot ID.</summary>
-    private TaskRecord Begin(Step.Call call, CancellationTokenSource abort)
+    private TaskRecord RecordCallStart(Step.Call call, CancellationTokenSource abort)
     {
-        Update(view => TaskProgress.Begin(view, call));
+        Update(state => TaskProgress.Begin(state, call));
         if (call is Step.Start or StartPodContainer && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
-            Update(view => view with { Task = view.Task with { Boot = boot } });
+            Update(state => state with { Task = state.Task with { Boot = boot } });
         lock (_lock)
         {
             _retryRequested = false;
@@ -205,19 +199,19 @@ internal sealed class TaskRunner(
                 (_inspectionRequested, _inspectedAt) = (false, agent.Now);
             RegisterAbort(call, abort);
             NotifyWaitersAndAbortCall();
-            return _view.Task;
+            return _state.Task;
         }
     }
 
     /// <summary>Chooses the event, if any, that cancels the call. Requires the lock.</summary>
     private void RegisterAbort(Step.Call call, CancellationTokenSource abort)
     {
-        var isGracefulStop = call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task);
+        var isGracefulStop = call is Step.Stop && _state.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_state.Task);
         if (call is Step.Prepare or StopSidecar)
             _abortOnShutdown = abort;
         if (call is Step.Start or StartPodContainer or RestartTask)
             _abortOnEnd = abort;
-        if (call is Step.Inspect or InspectPod or SuspendTask || isGracefulStop) // these would delay the forced stop
+        if (call is Step.Inspect or InspectPod or SuspendTask || isGracefulStop)
             _abortOnFence = abort;
     }
 
@@ -225,8 +219,9 @@ internal sealed class TaskRunner(
     private async Task WaitAsync(Step.Wait wait, CancellationToken ct)
     {
         var (now, until, inspectAt) = (agent.Now, wait.Until, _inspectedAt + Debounce);
+        // An inspection may cut a timed wait short only if the wait is watching for container events.
         bool mustInspect;
-        lock (_lock) // a timed wait is cut short only while the runtime is responsive (IsWatching)
+        lock (_lock)
             mustInspect = _inspectionRequested && (until is null || wait.IsWatching);
         if (mustInspect && (now >= inspectAt || now < _inspectedAt)) // the clock may have been set back
         {
@@ -247,7 +242,7 @@ internal sealed class TaskRunner(
     {
         lock (_lock)
         {
-            _view = change(_view);
+            _state = change(_state);
             NotifyWaitersAndAbortCall();
         }
         events.Changed();
@@ -257,18 +252,18 @@ internal sealed class TaskRunner(
     /// <summary>Completes <see cref="ContainerCreated"/> and cancels an obsolete call. Requires the lock.</summary>
     private void NotifyWaitersAndAbortCall()
     {
-        var hasContainer = _view.Task.IsPod
-            ? _view.Observed is InspectResult.Present { Container.State: not ContainerState.Created }
-            : _view.Task.ContainerId.Length > 0;
-        if (hasContainer || _view.Task.IsDeleted || _view.Task.Status.State.IsTerminal())
+        var hasContainer = _state.Task.IsPod
+            ? _state.Observed is InspectResult.Present { Container.State: not ContainerState.Created }
+            : _state.Task.ContainerId.Length > 0;
+        if (hasContainer || _state.Task.IsDeleted || _state.Task.Status.State.IsTerminal())
             _hasContainer.TrySetResult();
-        var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
-        if (_view.Task.IsDeleted || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
+        var isOver = _state.Task.Fenced.Length > 0 || _state.Task.Status.State.IsTerminal();
+        if (_state.Task.IsDeleted || isOver || _state.Task.Assignment.Desired >= TaskState.Shutdown)
             _abortOnShutdown?.CancelSoon();
         // A queued start could otherwise happen after a replacement is already running on another node.
         if (isOver)
             _abortOnEnd?.CancelSoon();
-        if (_view.Task.MustStopNow())
+        if (_state.Task.MustStopNow())
             _abortOnFence?.CancelSoon();
     }
 
@@ -278,8 +273,8 @@ internal sealed class TaskRunner(
         TaskAndContainer before, after;
         lock (_lock)
         {
-            before = _view;
-            _view = after = change(before);
+            before = _state;
+            _state = after = change(before);
             NotifyWaitersAndAbortCall();
         }
         if (ReferenceEquals(before.Task, after.Task))

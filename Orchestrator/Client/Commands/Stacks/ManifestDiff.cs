@@ -23,7 +23,7 @@ internal static class ManifestDiff
         foreach (var ns in plan.Namespaces)
         {
             var state = states.GetValueOrDefault(ns.Namespace)
-                ?? await targets.ReadStateAsync(ns.Namespace, ns.IsDefined, ct);
+                ?? await targets.ReadStateAsync(ns.Namespace, ns.IsDefined, ct); // IsDefined: in the manifests
             deploys.Add(await DiffNamespaceAsync(targets, ns, state, prunes, ct));
         }
         return deploys;
@@ -33,16 +33,16 @@ internal static class ManifestDiff
         TargetNamespaces targets, NamespacePlan ns, StackState state, bool prunes, CancellationToken ct)
     {
         var cli = targets.In(ns.Namespace);
-        var release = new HelmRelease(ns, state);
+        var release = new HelmRelease(ns, state); // orders the Helm hooks, if the manifests have any
         state = await state.CompareSecretsAsync(cli, release.Plan, ct);
-        var deploy = await CheckAsync(release);
+        var deploy = await DiffAndValidateAsync(release);
         // The plan repeats the last Helm release, but a secret or an image has changed: plan it again as an upgrade.
         if (release.NeedsUpgrade(deploy.Changes))
-            deploy = await CheckAsync(new HelmRelease(ns, state, firstAttempt: release));
+            deploy = await DiffAndValidateAsync(new HelmRelease(ns, state, firstAttempt: release));
         ComposeFiles.Warn(cli, ChartPasswords.Warnings(ns, deploy.Changes));
         return deploy;
 
-        Task<NamespaceDeploy> CheckAsync(HelmRelease item) => targets.CheckAsync(
+        Task<NamespaceDeploy> DiffAndValidateAsync(HelmRelease item) => targets.CheckAsync(
             ns.Namespace, ns.Quota, item.Plan, state, StackChanges.Diff(item.Plan, state, prunes), ct);
     }
 }

@@ -10,11 +10,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Turns the changes of one namespace (<see cref="StackChanges"/>) into API requests, in this order: networks, secrets
-/// and configs, services, backup policies, removals. A "service name" is an object like a Kubernetes Service. The
-/// requests are either submitted to a manager together, or sent one by one with their <c>SendAsync</c> functions.
-/// </summary>
+/// <summary>Turns the changes of one namespace into API requests, which are either submitted to a manager as one batch
+/// or sent one by one. The plan lists the objects that the files declare. The changes are their diff with the cluster,
+/// in the same order. A service name is an object like a Kubernetes Service.</summary>
 internal sealed class StackRequests
 {
     private readonly NamespaceDeploy _ns;
@@ -23,7 +21,7 @@ internal sealed class StackRequests
     private readonly List<StackRequest> _all = [];
     private readonly List<StackRequest> _services = [];
     private readonly Dictionary<string, StackRequest> _byActionAndName = new(StringComparer.OrdinalIgnoreCase);
-    private bool _arePathsPrepared;
+    private bool _areFoldersCreated;
 
     public StackRequests(NamespaceDeploy ns)
     {
@@ -31,23 +29,24 @@ internal sealed class StackRequests
         _secrets = new FileRequests(ns, SecretOrConfigClient.Secret, Changes.Secrets);
         _configs = new FileRequests(ns, SecretOrConfigClient.Config, Changes.Configs);
         Namespace = ns.IsNew || ns.Quota is not null ? WriteNamespace() : null;
-        var namesByIsNew = Changes.Names.Zip(ns.Plan.ServiceNames).Where(pair => pair.First.IsChange)
-            .ToLookup(pair => pair.First.Current is null);
-        var replaced = Changes.ReplacedWriters(); // removed early, because another service takes over their data
+
         Add(Changes.Networks.Select(CreateNetwork));
         // Create service names early: version 0.3 has no dry run for them, and a rejection must leave tasks unchanged.
-        Add(namesByIsNew[true].Select(pair => WriteServiceName(pair.First, pair.Second.Location)));
+        AddServiceNames(isNew: true);
         Add(_secrets.Writes(ns.Plan.Secrets));
         Add(_configs.Writes(ns.Plan.Configs));
-        Add(replaced.Select(service => RemoveService(service, DeploymentPhases.Change)));
-        Add(BindPaths());
-        // Changed names precede the services, whose tasks resolve them as soon as they start.
-        Add(namesByIsNew[false].Select(pair => WriteServiceName(pair.First, pair.Second.Location)));
+        // Remove a pruned service early if another service takes over its writable mounts.
+        var removedEarly = Changes.ReplacedWriters();
+        Add(removedEarly.Select(service => RemoveService(service, DeploymentPhases.Change)));
+        AddPinRequest();
+        // Update service names before the services, whose tasks resolve them as soon as they start.
+        AddServiceNames(isNew: false);
         AddServices();
         var backups = new BackupPolicyRequests(ns);
-        Add(backups.Writes([.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
+        Add(backups.Writes(after: [.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
+
         Add(backups.Removals());
-        Add(Changes.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
+        Add(Changes.Removed.Except(removedEarly).Select(service => RemoveService(service, DeploymentPhases.Prune)));
         Add(Changes.RemovedNames.Select(RemoveServiceName));
         Add(Changes.RemovedSecrets.Select(_secrets.Removal));
         Add(Changes.RemovedConfigs.Select(_configs.Removal));
@@ -63,7 +62,7 @@ internal sealed class StackRequests
 
     private StackChanges Changes => _ns.Changes;
 
-    /// <summary>Copies the results of the manager's dry run into the steps.</summary>
+    /// <summary>Copies the results of the manager's dry run into the service changes.</summary>
     public void ApplyResults() => _ns.Changes = Changes with
     {
         Services =
@@ -75,17 +74,17 @@ internal sealed class StackRequests
         ],
     };
 
-    /// <summary>Creates the folders of bind mounts, which must exist before the tasks start.</summary>
-    /// <returns>the requests to submit</returns>
+    /// <summary>Creates the folders of bind mounts for a batch, using the pins that its dry run has chosen.</summary>
+    /// <returns>the requests to submit; nothing is pinned unless a service changes</returns>
     public async Task<IEnumerable<StackRequest>> PrepareSubmissionAsync(CancellationToken ct)
     {
-        var bind = _all.Find(request => request.Body is PathBindRequestDto);
-        await PreparePathsAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(bind!).Paths!), ct);
-        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(request => request != bind);
+        var pinRequest = _all.Find(request => request.Body is PathBindRequestDto);
+        await CreateMountFoldersAsync(_ => Task.FromResult(DeploymentBatch.ResultOf(pinRequest!).Paths!), ct);
+        return Changes.Services.Any(change => change.IsChange) ? _all : _all.Where(request => request != pinRequest);
     }
 
-    /// <summary>The requests will be sent one by one instead, so the bind mounts must be prepared again.</summary>
-    public void AbandonSubmission() => _arePathsPrepared = false;
+    /// <summary>The requests will be sent one by one instead, so pinning and folder creation must run again.</summary>
+    public void AbandonSubmission() => _areFoldersCreated = false;
 
     private void Add(IEnumerable<StackRequest> requests)
     {
@@ -96,6 +95,13 @@ internal sealed class StackRequests
             _all.Add(request);
             _byActionAndName[$"{request.Action} {request.Name}"] = request;
         }
+    }
+
+    private void AddServiceNames(bool isNew)
+    {
+        foreach (var (change, planned) in Changes.Names.Zip(_ns.Plan.ServiceNames))
+            if (isNew == (change.Current is null) && change.IsChange)
+                Add([WriteServiceName(change, planned.Location)]);
     }
 
     /// <summary>Two services cannot swap domains directly, so one first parks its routes on an unused path.</summary>
@@ -117,15 +123,14 @@ internal sealed class StackRequests
 
     private StackRequest WriteNamespace()
     {
-        var cli = _ns.ExistingCli;
+        var cli = _ns.ExistingCli; // scoped to the default namespace if this one does not exist yet
+        var isQuotaUpdateByApplyCommand = _ns is { IsNew: false, Plan.Name: StackNames.Applied };
         var body = new NamespaceDto { Name = _ns.Name, Quota = _ns.Quota ?? new QuotaDto() };
         return new(cli, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
         {
             Subject = $"namespace {body.Name}", Body = body,
             OutputLines = [$"{(_ns.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
-            MapError = error => _ns is { IsNew: false, Plan.Name: StackNames.Applied }
-                ? StackRequest.NeedsAdministrator(error)
-                : error,
+            MapError = error => isQuotaUpdateByApplyCommand ? StackRequest.NeedsAdministrator(error) : error,
         };
 
         Task SendAsync(CancellationToken ct) =>
@@ -134,14 +139,15 @@ internal sealed class StackRequests
 
     private StackRequest CreateNetwork(NetworkCreateDto network)
     {
+        var isSharedByAllManifests = NamespaceNetworks.HasLabel(network.Labels);
         return new(Cli, "create network", network.Name!, SendAsync)
         {
             Subject = $"network {network.Name}", Body = network, OutputLines = [$"Creating network {network.Name}"],
             Location = _ns.Plan.Networks.First(planned => planned.Name == network.Name).Location,
-            Tolerates = NamespaceNetworks.HasLabel(network.Labels) ? IsCreatedConcurrently : null,
+            Tolerates = isSharedByAllManifests ? IsCreatedConcurrently : null,
         };
 
-        bool IsCreatedConcurrently(CliException e) => e.Status == 409 && NamespaceNetworks.HasLabel(network.Labels);
+        bool IsCreatedConcurrently(CliException e) => e.Status == 409 && isSharedByAllManifests;
 
         async Task SendAsync(CancellationToken ct)
         {
@@ -172,29 +178,29 @@ internal sealed class StackRequests
             : Cli.Api.UpdateServiceNameAsync(current, desired, ct);
     }
 
-    /// <summary>Pins the tasks that use a bind mount's source to the node that has its data.</summary>
-    private IEnumerable<StackRequest> BindPaths()
+    /// <summary>Pins the tasks with a bind mount to the node that has its data. The API calls this binding.</summary>
+    private void AddPinRequest()
     {
         if (StackPaths.BindRequest(Cli, Changes) is { } body)
-            yield return new(Cli, "bind paths", _ns.Plan.Name, PreparePathsAsync)
+            Add([new StackRequest(Cli, "bind paths", _ns.Plan.Name, PinAndCreateFoldersAsync)
             {
                 Subject = "bind mounts", Body = body,
                 // Pinning is optional with an older manager, without the permission, and if no service changes.
                 Tolerates = error => PathClient.IsUnsupported(error) || error.Status == 403
                     || _services.TrueForAll(service => service.Result?.Change is { Changes.Count: 0 }),
-            };
+            }]);
     }
 
-    private Task PreparePathsAsync(CancellationToken ct) =>
-        PreparePathsAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
+    private Task PinAndCreateFoldersAsync(CancellationToken ct) =>
+        CreateMountFoldersAsync(request => Cli.Api.BindPathsAsync(request, ct), ct);
 
-    /// <summary>Runs once, before the first service. Creates bind mount folders even if no task is pinned.</summary>
-    private async Task PreparePathsAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> bind, CancellationToken ct)
+    /// <summary>Runs once, before any task starts. Creates the bind mount folders not pinned to another host.</summary>
+    private async Task CreateMountFoldersAsync(Func<PathBindRequestDto, Task<BoundPathsDto>> pin, CancellationToken ct)
     {
-        if (_arePathsPrepared)
+        if (_areFoldersCreated)
             return;
-        _arePathsPrepared = true;
-        await BindFolders.CreateAsync(Cli, await StackPaths.BindAsync(Cli, Changes, bind), ct);
+        _areFoldersCreated = true;
+        await BindFolders.CreateAsync(Cli, await StackPaths.BindAsync(Cli, Changes, pin), ct);
     }
 
     private StackRequest ParkDomains(ServiceDto service, string domains)
@@ -217,27 +223,27 @@ internal sealed class StackRequests
         var change = Changes.Services[index];
         var spec = change.Desired;
         // A rotation updates every service that uses the secret or config, even one that is about to drop it.
-        var rotations = new[] { spec, change.Current?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
-            EarlierRequests("rotate secret", x.SecretNames())
-                .Concat(EarlierRequests("rotate config", x.ConfigNames())));
+        var rotations = new[] { spec, change.Current?.Spec }.OfType<ServiceSpecDto>().SelectMany(version =>
+            EarlierRequests("rotate secret", version.SecretNames())
+                .Concat(EarlierRequests("rotate config", version.ConfigNames())));
         var line = change.Current is null
             ? $"Creating service {change.Name}"
             : $"Updating service {change.Name} (id: {change.Current.Id})";
-        StackRequest[] updates = [.. rotations, .. EarlierRequests("update service", [change.Name])];
+        StackRequest[] earlierUpdates = [.. rotations, .. EarlierRequests("update service", [change.Name])];
         return new(Cli, change.Current is null ? "create service" : "update service", change.Name, SendAsync)
         {
             OutputLines = [line], RegistryAuth = change.RegistryAuth,
             Subject = StackConflicts.SubjectOf(planned), Location = planned.Location, Body = spec,
             IsForced = change.IsForced,
             Query = new Dictionary<string, string> { [DeploymentClient.DeployParameter] = "true" },
-            Prerequisites = [.. updates, .. Prerequisites(change)],
+            Prerequisites = [.. earlierUpdates, .. Prerequisites(change)],
         };
 
         async Task SendAsync(CancellationToken ct)
         {
-            await PreparePathsAsync(ct);
+            await PinAndCreateFoldersAsync(ct);
             var isSent = await new ServiceSender(Cli, Changes.Services[index])
-                .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), updates.Length > 0, ct);
+                .SendAsync(FileIds.Fill(spec, _secrets.Ids, _configs.Ids), isStale: earlierUpdates.Length > 0, ct);
             _services[index].Result = new() { Skipped = !isSent };
         }
     }
@@ -249,7 +255,8 @@ internal sealed class StackRequests
         .. EarlierRequests("create secret", change.Desired.SecretNames()),
         .. EarlierRequests("create config", change.Desired.ConfigNames()),
         // Send the jobs that the service depends on first. Otherwise their previous runs would satisfy the dependency.
-        .. EarlierRequests("create service", change.AwaitedJobs), .. EarlierRequests("update service", change.AwaitedJobs),
+        .. EarlierRequests("create service", change.AwaitedJobs),
+        .. EarlierRequests("update service", change.AwaitedJobs),
     ];
 
     private StackRequest RemoveService(ServiceDto service, string phase) =>

@@ -5,7 +5,7 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>Finds the nodes that match an affinity to a service, task or image, as for Kubernetes' pod (anti-)affinity.
-/// Tasks placed earlier in this scheduler pass count too. A node is an index into the candidate table.</summary>
+/// Tasks placed earlier in this scheduling cycle count too. A node is an index into the candidate table.</summary>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, CyclePlacements placed)
 {
@@ -17,6 +17,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
         new(StringComparer.Ordinal);
     private readonly Dictionary<string, ILookup<string, Service>> _servicesByLabel = new(StringComparer.Ordinal);
 
+    /// <summary>Resolves the affinities of a group of identical pending tasks.</summary>
     public GroupAffinities For(SchedulingRequest request)
     {
         var parsed = PlacementLabels.Parsed(request.Spec);
@@ -51,20 +52,14 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
 
     private AffinityTerm TermOf(Affinity affinity, SchedulingRequest request)
     {
-        var term = new AffinityTerm(affinity, Matches(affinity, request.Service, request.Spec, request), table);
-        switch (affinity.Key)
+        var matchesOwnService = Matches(affinity, request.Service, request.Spec, request);
+        var term = new AffinityTerm(affinity, matchesOwnService, table);
+        term.AddAll(affinity.Key switch
         {
-            case AffinityKey.Image:
-                term.AddAll(NodesByImage(affinity));
-                break;
-            case AffinityKey.Task:
-                term.AddAll(NodesByTask(affinity));
-                break;
-            default:
-                foreach (var service in ServicesOf(affinity, request))
-                    term.AddAll(NodesOf(service, affinity.IsNegative));
-                break;
-        }
+            AffinityKey.Image => NodesByImage(affinity),
+            AffinityKey.Task => NodesByTask(affinity),
+            _ => ServicesOf(affinity, request).SelectMany(service => NodesOf(service, affinity)),
+        });
         // Standalone containers (docker run) count only for the default namespace, which is stored as "".
         if (!state.Standalones.IsEmpty && request.Spec.Namespace.Length == 0)
             term.AddAll(state.Standalones.Values.Where(container => Matches(affinity, container))
@@ -84,19 +79,21 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
             _ => false,
         };
 
-    /// <param name="includeLost">includes lost nodes, where replaced tasks may still be running</param>
-    private IEnumerable<int> NodesOf(ServiceId service, bool includeLost) => state.TaskCountsByNode(service)
-        .Select(allocated => table.Find(allocated.Key)).OfType<Candidate>()
-        .Where(candidate => includeLost || candidate.Node.IsReady || HasDesiredTask(service, candidate))
+    /// <summary>An anti-affinity also counts lost nodes, because replaced tasks may still be running there.</summary>
+    private IEnumerable<int> NodesOf(ServiceId service, Affinity affinity) => state.TaskCountsByNode(service)
+        .Select(countOnNode => table.Find(countOnNode.Key)).OfType<Candidate>()
+        .Where(candidate => affinity.IsNegative || candidate.Node.IsReady || HasDesiredTask(service, candidate))
         .Select(candidate => candidate.Index)
         .Concat(placed.Of(service).Select(placement => placement.Node));
 
     private bool HasDesiredTask(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
-        .Any(task => task.ServiceId == service && task.Desired <= TaskState.Complete && !HasReplacement(task));
+        .Any(task => task.ServiceId == service && IsDesiredToRun(task) && !HasReplacement(task));
+
+    private static bool IsDesiredToRun(ServiceTask task) => task.Desired <= TaskState.Complete;
 
     /// <summary>A task on a lost node is still desired, but must not attract its replacement to that node.</summary>
     private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
-        .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && other.Desired <= TaskState.Complete);
+        .Any(other => other.Id != task.Id && other.SlotKey == task.SlotKey && IsDesiredToRun(other));
 
     private int[] NodesByImage(Affinity affinity)
     {
@@ -120,7 +117,6 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
         return affinity.MatchesAny(names.AsSpan());
     }
 
-    /// <summary>The services that match the affinity, possibly including the request's own service.</summary>
     private ImmutableArray<ServiceId> ServicesOf(Affinity affinity, SchedulingRequest request)
     {
         var key = affinity.IncludesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
@@ -129,7 +125,6 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
         return services;
     }
 
-    /// <summary>A literal value is looked up by name or label. Only other expressions scan all services.</summary>
     private ImmutableArray<ServiceId> FindServices(Affinity affinity, SchedulingRequest request)
     {
         if (affinity is { Key: AffinityKey.Service, LiteralValue: { } name })
@@ -137,10 +132,10 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, C
             var named = affinity.IncludesSelf ? state.Service(request.Service) : state.ResolveService(name);
             return named is not null && Matches(affinity, named.Id, named.Spec, request) ? [named.Id] : [];
         }
-        var all = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, LiteralValue: { } value }
+        var candidates = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, LiteralValue: { } value }
             ? ValuesOf(affinity, value, request).SelectMany(item => ServicesByLabel(affinity.Label)[item]).Distinct()
             : state.Services.Values;
-        return [.. all.Where(found => Matches(affinity, found.Id, found.Spec, request)).Select(found => found.Id)];
+        return [.. candidates.Where(item => Matches(affinity, item.Id, item.Spec, request)).Select(item => item.Id)];
     }
 
     private static IEnumerable<string> ValuesOf(Affinity affinity, string value, SchedulingRequest request) =>

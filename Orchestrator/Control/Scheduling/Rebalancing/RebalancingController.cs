@@ -42,30 +42,25 @@ public sealed class RebalancingController : IController
     {
         var (state, now) = (context.State, context.Now);
         var services = state.Services.Values.Where(Rebalancer.IsAutomatic).ToArray();
-        var overloadedSince = _overloadedSince;
+        var previousOverloads = _overloadedSince;
         _overloadedSince = []; // TrackOverload refills it. An early return therefore resets all overload timers.
         _hasOptedInService = services.Length > 0;
         if (!_hasOptedInService)
             return new([], null);
         if (LastNodeChange(state, now) is { } last && last + StableTime > now)
             return new([], last + StableTime);
-        return PlanMoves(context, services, overloadedSince);
-    }
 
-    private ControllerDecision PlanMoves(
-        ReconcileContext context, Service[] services, Dictionary<NodeId, DateTimeOffset> overloadedSince)
-    {
-        var (state, now) = (context.State, context.Now);
         var scope = new RebalanceScope(services, MaxConcurrentMovesInCluster, WithLocalData: false)
         {
-            IncludesAbandoned = false, MinAge = MinTaskAge,
+            IncludesAbandoned = false, // a task whose last move was aborted stays until its cooldown ends
+            MinAge = MinTaskAge,
         };
         Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
         if (byUsage.Length > 0)
-            TrackOverload(context, scope with { Services = byUsage, MaxMoves = MaxDryRunMoves }, overloadedSince);
-        var sustained = _overloadedSince.Where(node => now - node.Value >= MinOverloadTime)
+            TrackOverload(context, scope with { Services = byUsage, MaxMoves = MaxDryRunMoves }, previousOverloads);
+        var nodesToRelieve = _overloadedSince.Where(node => now - node.Value >= MinOverloadTime)
             .Select(node => node.Key).ToHashSet();
-        var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
+        var plan = Rebalancer.Plan(state, scope with { LoadSources = nodesToRelieve }, now, context.Usage);
         foreach (var move in plan.Moves)
             _overloadedSince.Remove(move.From.Id); // the move changes the node's load
         var transactions = plan.Moves.GroupBy(move => move.Service.Id)
@@ -78,15 +73,15 @@ public sealed class RebalancingController : IController
 
     /// <summary>Plans moves as a dry run. A node is overloaded if the plan moves a task off it for load.</summary>
     private void TrackOverload(
-        ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
+        ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> previous)
     {
         foreach (var move in Rebalancer.Plan(context.State, scope, context.Now, context.Usage).Moves)
             if (move.DependsOnLoad)
                 _overloadedSince[move.From.Id] =
-                    before.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
+                    previous.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
     }
 
-    /// <summary>The earliest end of a cooldown after an abandoned move.</summary>
+    /// <summary>The earliest time at which a task whose move was aborted may be moved again.</summary>
     private static DateTimeOffset? CooldownEnd(StateSnapshot state, Service[] services, DateTimeOffset now) => services
         .SelectMany(service => state.TasksOf(service.Id).Values)
         .Where(task => task.Desired == TaskState.Running).Select(task => task.StaysUntil)

@@ -67,6 +67,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         return transfer is null ? OpenTransfer() : Advance(transfer);
     }
 
+    /// <summary>A node drain started this move, and the node's volumes are no longer being drained.</summary>
     private bool IsDrainCancelled() =>
         move.Drain.Length > 0 && state.Node(move.Source) is { } source && Draining.MoveRequestOf(source) is null;
 
@@ -102,8 +103,8 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
         };
     }
 
-    /// <summary>Records a new attempt. Its receiver has already replaced the receivers of earlier attempts, but may
-    /// write only after this change commits, because the commit proves that no newer attempt exists.</summary>
+    /// <summary>Records a new attempt. This commit is a fence: it proves that no newer attempt exists, so the target's
+    /// receiver, which has replaced those of earlier attempts, may write only after it.</summary>
     private MoveDecision BeginAttempt(TransferStatus status) => new([Update(WithPhase(VolumeMovePhase.Copying) with
     {
         Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
@@ -163,7 +164,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private Node? UnreadyNode() => Array.Find(Nodes, node => !node.IsReady);
 
-    /// <summary>Validates the move again, because services and nodes may have changed since it began.</summary>
+    /// <summary>Validates again the volumes that move together, because services and nodes may have changed.</summary>
     private string? ValidationError()
     {
         var group = new MoveGroup(state, SourceCopies, now);
@@ -222,7 +223,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
     private static bool IsYetToStart(ServiceTask task) => // Run is 0 unless the task belongs to a job
         task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task);
 
-    /// <summary>A bound copy serves every task that mounts the volume. Others serve only the listed replicas.</summary>
+    /// <summary>A bound copy is the volume's only active one. Any other copy serves only its listed replicas.</summary>
     private bool MountsAny(ServiceTask task, Volume[] copies) => VolumeMounts.Of(state, task).Any(mount =>
         copies.Any(copy => copy.Name == mount.Name && (copy.IsBound || copy.Slots.Contains(state.NameOf(task)))));
 
@@ -273,7 +274,7 @@ public sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatu
 
     private MoveDecision Expire()
     {
-        // Clears the reference to a finished drain, so that a later drain with the same request does not match it.
+        // Clears the request ID of a finished drain, because a later drain may reuse that ID.
         if (move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move))
             return new([Update(move with { Drain = "" })]);
         var isExpired = TimeInPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move);

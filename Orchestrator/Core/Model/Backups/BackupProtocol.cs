@@ -51,12 +51,13 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The IDs for <c>restic forget</c>. The agent needs <see cref="AgentCapabilities.DataSafety"/>.</summary>
     [Key(11)] public ImmutableArray<string> Forget { get; init; } = [];
 
-    /// <summary>If all the volume's files were created after this time, its data counts as wiped, and the backup fails
-    /// with <see cref="ResticResult.IsEmptied"/>. Null for no check.</summary>
+    /// <summary>When the volume last had data; null skips the wipe check. The backup fails if all files are newer
+    /// and total less than <see cref="MinFileBytes"/>. It also fails if all files are newer, number at least ten, total
+    /// less than <see cref="MinDumpBytes"/> (if set), and a directory is newer too.</summary>
     [Key(12)] public DateTimeOffset? HadDataAt { get; init; }
 
-    /// <summary>The leader treats a database dump below this size as wiped data. In a file backup, the check of
-    /// <see cref="HadDataAt"/> applies only if the files total less than this size. 0 for no size check.</summary>
+    /// <summary>A database dump below this size counts as wiped. In a file backup, it is instead the size limit of the
+    /// wipe check (<see cref="HadDataAt"/>). 0 for no limit.</summary>
     [Key(13)] public long MinDumpBytes { get; init; }
 
     /// <summary>The volume whose files <see cref="ResticOperation.CopyVolume"/> reads.</summary>
@@ -65,7 +66,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
     [Key(15)] public string Subset { get; init; } = "";
 
-    /// <summary>Below this total size, the check of <see cref="HadDataAt"/> applies even to a single file.</summary>
+    /// <summary>Lets the wipe check (<see cref="HadDataAt"/>) detect an emptied single-file database.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
 }
 
@@ -98,7 +99,6 @@ public enum ResticOperation
     Verify = 11,
 }
 
-/// <summary>The location of a repository, and the credentials to open it.</summary>
 [MessagePackObject]
 public sealed record ResticAccess
 {

@@ -18,16 +18,14 @@ public sealed record VolumeLock
     /// <summary>The tasks that mount the copy were requested to stop, and no new task is placed on it.</summary>
     [Key(3)] public bool StopsTasks { get; init; }
 
-    /// <summary>How long those tasks may stay stopped; null for as long as a leader renews the stop.</summary>
+    /// <summary>How long those tasks may stay stopped. If null, until the leader stops renewing their lease.</summary>
     [Key(4)] public TimeSpan? MaxDowntime { get; init; }
 
-    /// <summary>The node has resumed one of those tasks, so the copy may have changed since the stop.</summary>
+    /// <summary>The node has resumed one of those tasks by itself, so the copy may have changed.</summary>
     [Key(5)] public bool IsBroken { get; init; }
 
-    /// <summary>
-    /// A restore is loading a database dump into the copy that tasks now mount, and those tasks get no traffic. If the
-    /// load fails, the tasks return to the previous copy, which has the same lock.
-    /// </summary>
+    /// <summary>A restore is loading a database dump into a new, second copy on the node. Its tasks get no traffic. If
+    /// the load fails, they return to the original copy, which has the same lock.</summary>
     [Key(6)] public bool IsLoading { get; init; }
 }
 

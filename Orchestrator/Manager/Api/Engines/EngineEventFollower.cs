@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Streams <c>/events</c> from the nodes' Docker engines to one client.</summary>
+/// <summary>Streams <c>/events</c> to a client from the engines in scope: this host's or the cluster's.</summary>
 /// <param name="send">may be called concurrently</param>
 internal sealed class EngineEventFollower(HttpContext http, ApiContext context, Func<JsonNode, Task> send)
 {
@@ -15,20 +15,20 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
 
     private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
 
-    /// <summary>Whether to include engine events. The Docker socket that tasks mount always includes them. swarmnet's
-    /// own socket does so only on request, because released clients expect only cluster events there.</summary>
-    public static bool IsRequested(HttpContext http, EngineView view, ListFilters filters) =>
-        !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
+    /// <summary>Whether to include engine events. The Docker socket that tasks mount always includes them. The daemon's
+    /// API socket does so only on request, because released clients expect only cluster events there.</summary>
+    public static bool IsRequested(HttpContext http, EngineView scope, ListFilters filters) =>
+        !scope.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
         && (RawConnection.KindOf(http) != ApiSocketKind.Daemon || SelectsEngineEvents(http, filters));
 
     /// <summary>Returns once the engines have responded, so the client misses no event of its next request.</summary>
     public async Task StartAsync(CancellationToken ct)
     {
-        var view = context.Engines.For(http);
-        var started = Task.WhenAll(view.Engines.Select(engine => Follow(view, engine, ct).Started.Task));
-        await started.WaitAsync(view.IsCluster ? EngineView.ListTimeout : NodeEngine.PingTimeout, context.Time, ct)
+        var scope = context.Engines.For(http);
+        var started = Task.WhenAll(scope.Engines.Select(engine => Follow(scope, engine, ct).Started.Task));
+        await started.WaitAsync(scope.IsCluster ? EngineView.ListTimeout : NodeEngine.PingTimeout, context.Time, ct)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!view.IsCluster && _followed[view.Local].Cursor.Error is { } error)
+        if (!scope.IsCluster && _followed[scope.Local].Cursor.Error is { } error)
             throw error;
     }
 
@@ -36,11 +36,11 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     public async Task RunAsync(CancellationToken ct)
     {
         var until = http.Timestamp("until") ?? DateTimeOffset.MaxValue;
-        while (context.Engines.For(http) is { IsCluster: true } view && context.Time.GetUtcNow() < until)
+        while (context.Engines.For(http) is { IsCluster: true } scope && context.Time.GetUtcNow() < until)
         {
-            foreach (var engine in view.Engines.Where(engine => !engine.Node!.IsDown))
+            foreach (var engine in scope.Engines.Where(engine => !engine.Node!.IsDown))
                 if (!_followed.TryGetValue(engine, out var followed) || followed.Reading.IsCompleted)
-                    Follow(view, engine, ct);
+                    Follow(scope, engine, ct);
             await Task.Delay(RescanInterval, context.Time, ct);
         }
         await WaitForReadersAsync();
@@ -56,18 +56,18 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             return true;
         if (filters["container"].Count + filters["image"].Count > 0)
             return true;
-        // Docker's clients follow their containers by label. swarmnet's own client requests tasks.
+        // Docker's clients follow their containers by label. swarmnet's CLI also sends the query parameter "tasks".
         return filters["label"].Count > 0 && filters["type"].Count == 0 && !http.Flag("tasks");
     }
 
-    private Cursor Follow(EngineView view, NodeEngine engine, CancellationToken ct)
+    private Cursor Follow(EngineView scope, NodeEngine engine, CancellationToken ct)
     {
         var cursor = _followed.GetValueOrDefault(engine).Cursor ?? new Cursor();
-        _followed[engine] = (ReadAsync(view, engine, cursor, ct), cursor);
+        _followed[engine] = (ReadAsync(scope, engine, cursor, ct), cursor);
         return cursor;
     }
 
-    private async Task ReadAsync(EngineView view, NodeEngine engine, Cursor cursor, CancellationToken ct)
+    private async Task ReadAsync(EngineView scope, NodeEngine engine, Cursor cursor, CancellationToken ct)
     {
         try
         {
@@ -81,7 +81,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
                 if (line.Length > 0 && JsonNode.Parse(line) is { } message)
                 {
                     cursor.Nanoseconds = message.Number("timeNano");
-                    await DecorateAsync(view, engine, message, ct);
+                    await DecorateAsync(scope, engine, message, ct);
                     await send(message);
                 }
         }
@@ -106,14 +106,14 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             .Add("since", $"{seconds}.{nanoseconds:D9}").ToUriComponent();
     }
 
-    private static async Task DecorateAsync(EngineView view, NodeEngine engine, JsonNode message, CancellationToken ct)
+    private static async Task DecorateAsync(EngineView scope, NodeEngine engine, JsonNode message, CancellationToken ct)
     {
         if (message.Field("Actor") is not JsonObject actor)
             return;
         SecretRedaction.RedactEvent(message);
         if (message.Text("Type") == "network")
-            actor["ID"] = await NetworkIds.ToClientAsync(view, engine, actor.Text("ID"), ct);
-        if (view.IsCluster && actor.Field("Attributes") is JsonObject attributes)
+            actor["ID"] = await NetworkIds.ToClientAsync(scope, engine, actor.Text("ID"), ct);
+        if (scope.IsCluster && actor.Field("Attributes") is JsonObject attributes)
             (attributes["node.name"], attributes["node.id"]) = (engine.Name, engine.Node!.Key);
     }
 

@@ -11,7 +11,7 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Api.Stacks;
 
 /// <summary>The stack revision to which a rollback returns. Maps its recorded specs to the current IDs of networks,
-/// secrets and configs, and selects the jobs that must not run again (Helm hooks, Compose migrations). Pure.</summary>
+/// secrets and configs ("files"), and selects the jobs that must not rerun (Helm hooks, migrations). Pure.</summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
 {
@@ -29,11 +29,10 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     /// <summary>Like Helm, a rollback does not repeat the migrations of an earlier release.</summary>
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
-    /// <summary>A migration is a job that other services wait for. A rollback skips it, because an old migration often
-    /// fails on a newer schema, or reverts that schema. It does run if the target revision failed (it may never have
-    /// run), or if another version of the job is still pending.</summary>
-    public bool IsSkippedMigration(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
-        && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !HasPendingVersion(recorded);
+    /// <summary>A rollback skips a migration, because an old one often fails on a newer schema, or reverts it. It does
+    /// run if the target revision failed (it may never have run), or if another version is still pending.</summary>
+    public bool IsSkippedMigration(ServiceSpec recorded) =>
+        !revision.HasFailed && IsMigration(recorded) && !HasPendingVersion(recorded);
 
     public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsSkippedMigration(recorded);
 
@@ -44,8 +43,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             return true;
         if (state.ServiceNamed(recorded.Name) is { } current)
             return IsHook(current.Spec);
-        return recorded.Mode.IsJob && recorded.Labels.ContainsKey(WorkloadLabels.Origin)
-            && !ServiceOptions.Schedule.IsSet(recorded);
+        var isKubernetesJob = recorded.Mode.IsJob && recorded.Labels.ContainsKey(WorkloadLabels.Origin);
+        return isKubernetesJob && !ServiceOptions.Schedule.IsSet(recorded);
     }
 
     public SecretOrConfig? CurrentVersionOf(RecordedFile file) => Named(file.Name, file.IsSecret);
@@ -81,12 +80,14 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
                 ForceUpdate = (current?.Spec ?? spec).Template.ForceUpdate,
             },
         };
-        spec = MaintenancePages.KeepManual(current, spec);
+        spec = MaintenancePages.KeepManual(current, spec); // maintenance mode that a user has turned on stays on
         return AutoscaledReplicas.ToStore(state, current, spec, isRollback: current is not null);
     }
 
-    private bool IsAwaited(string name) =>
-        AwaitedJobs.Contains(name) || (state.ServiceNamed(name) is { } current && OneShots.IsMigration(state, current));
+    /// <summary>A job whose completion other services wait for, and that is neither a hook nor a cron job.</summary>
+    private bool IsMigration(ServiceSpec spec) => !MayBeHook(spec) && !ServiceOptions.Schedule.IsSet(spec)
+        && (AwaitedJobs.Contains(spec.Name)
+            || (state.ServiceNamed(spec.Name) is { } current && OneShots.IsMigration(state, current)));
 
     /// <summary>Another version of the service waits for its first run, or for a retry.</summary>
     private bool HasPendingVersion(ServiceSpec recorded)
@@ -96,7 +97,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             return false;
         var tasks = state.TasksOf(current.Id).Values.Where(task => task.Revision == current.TemplateRevision).ToList();
         return tasks.Exists(task => task.Desired == TaskState.Ready && !task.Status.State.IsTerminal())
-            || (tasks.Count == 0 && !current.AwaitedTasks.IsEmpty);
+            || (tasks.Count == 0 && !current.AwaitedTasks.IsEmpty); // its update waits for other tasks to end
     }
 
     /// <summary>Removes the dependencies on skipped jobs that have not completed, such as a hook that has failed or was
@@ -139,7 +140,8 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             : Named(reference.Name, isSecret)?.Id ?? reference.Id;
     }
 
-    private SecretOrConfig? Named(string name, bool isSecret) => isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
+    private SecretOrConfig? Named(string name, bool isSecret) =>
+        isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
 
     /// <summary>Keeps the current credentials of the same repository, since earlier ones may be revoked.</summary>
     public RecordedBackupPolicy Resolve(RecordedBackupPolicy policy)

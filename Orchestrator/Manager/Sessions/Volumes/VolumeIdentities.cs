@@ -6,11 +6,9 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Sessions.Volumes;
 
-/// <summary>
-/// Signs and verifies the metadata (<see cref="VolumeIdentity"/>) that a node stores beside its copy of a volume. After
-/// a cluster restore, the managers use it to find the newest copy, which has the highest generation. The signature
-/// prevents a compromised worker, or a host of another cluster, from claiming to have that copy. Pure.
-/// </summary>
+/// <summary>Signs and verifies the metadata (identity) that a node stores beside its copy of a volume. After a cluster
+/// restore, the managers use it to find the newest copy, which has the highest generation. The signature, an HMAC,
+/// prevents a compromised worker, or a host of another cluster, from claiming to have that copy. Pure.</summary>
 internal static class VolumeIdentities
 {
     /// <summary>The identities that the node has yet to store.</summary>
@@ -19,14 +17,14 @@ internal static class VolumeIdentities
         StateSnapshot state, NodeId node, NodeDescription reported)
     {
         if (state.Format < Formats.DataSafety || !reported.Capabilities.HasFlag(AgentCapabilities.DataSafety))
-            return [];
+            return []; // a manager or the agent is older than version 0.4, which added identities
         var stored = (reported.Volumes?.Volumes ?? []).ToLookup(volume => volume.Name, volume => volume.Identity);
         return
         [
             .. from copy in state.VolumesOn(node)
-               where copy.RemovalId.Length == 0 // no removal is pending
+               where copy.RemovalId.Length == 0
                let identity = Signed(state, VolumeIdentity.Of(copy))
-               where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault())
+               where identity.MayOverwrite(stored[copy.EngineName].FirstOrDefault()) // by Docker volume name
                where copy.Lock is not { IsLoading: true } // a restore that is loading a dump may still be rolled back
                select new VolumeIdentityUpdate
                {
@@ -34,33 +32,30 @@ internal static class VolumeIdentities
                    Identity = identity with
                    {
                        Successor = SuccessorOf(state, copy),
-                       RestoreId = state.Cluster?.Restores.LastOrDefault()?.Id, // the ID of the last cluster restore
+                       RestoreId = state.Cluster?.Restores.LastOrDefault()?.Id,
                    },
                },
         ];
     }
 
     /// <summary>Keeps only authentic identities that are newer than the state, to keep the Raft log small.</summary>
-    public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported)
+    public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported) => reported with
     {
-        return reported with
-        {
-            Volumes = [.. reported.Volumes.Select(volume => volume with { Identity = IdentityToStore(volume) })],
-            FormerNodeIds = state.Format < Formats.DataSafety ? [] : reported.FormerNodeIds,
-        };
+        Volumes = [.. reported.Volumes.Select(item => item with { Identity = IdentityToStore(state, node, item) })],
+        FormerNodeIds = state.Format < Formats.DataSafety ? [] : reported.FormerNodeIds,
+    };
 
-        VolumeIdentity? IdentityToStore(EngineVolume volume)
-        {
-            if (volume.Identity is not { } identity || state.Format < Formats.DataSafety)
-                return null;
-            if (identity.RestoreId is not null && state.Format < Formats.Version05)
-                return null;
-            var successor = UnknownSuccessorOf(state, identity);
-            var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
-            var isNewerThanState =
-                storedCopy is null || storedCopy.Generation < identity.Generation || successor is not null;
-            return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
-        }
+    private static VolumeIdentity? IdentityToStore(StateSnapshot state, NodeId node, EngineVolume volume)
+    {
+        if (volume.Identity is not { } identity || state.Format < Formats.DataSafety)
+            return null;
+        if (identity.RestoreId is not null && state.Format < Formats.Version05)
+            return null;
+        var successor = UnrecordedSuccessorOf(state, identity);
+        var storedCopy = state.Volumes.GetValueOrDefault($"{identity.Name}/{node.Value}/{volume.Name}");
+        var isNewerThanState = storedCopy is null || storedCopy.Generation < identity.Generation
+            || successor is not null; // the identity names a newer copy that the state lacks
+        return isNewerThanState && IsAuthentic(state, identity) ? identity with { Successor = successor } : null;
     }
 
     /// <summary>The copy that replaced a stale copy, as in a failover: the next newer usable copy.</summary>
@@ -76,7 +71,7 @@ internal static class VolumeIdentities
     }
 
     /// <summary>The reported successor, if it is authentic and newer than every copy in the state.</summary>
-    private static VolumeSuccessor? UnknownSuccessorOf(StateSnapshot state, VolumeIdentity identity)
+    private static VolumeSuccessor? UnrecordedSuccessorOf(StateSnapshot state, VolumeIdentity identity)
     {
         if (state.Format < Formats.Version05 || identity.Successor is not { } successor)
             return null;

@@ -10,43 +10,44 @@ internal sealed record TaskWithPolicy(
 {
     private static readonly ServiceId UnknownService = new("unlisted");
 
-    private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
+    private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true }; // an empty ingress allow-list
 
     /// <summary>Finds the local tasks with a policy in the network state that the managers last sent. Pure.</summary>
     /// <param name="previous">the last result, from which the tasks of a removed service keep their policy</param>
-    internal static ImmutableArray<TaskWithPolicy> AllOf(DesiredNetworkState desired, ImmutableArray<TaskWithPolicy> previous)
+    internal static ImmutableArray<TaskWithPolicy> AllOf(
+        DesiredNetworkState desired, ImmutableArray<TaskWithPolicy> previous)
     {
-        var view = desired.View;
-        if (previous.IsEmpty && view.Services.Values.All(service => service.Policy is null))
+        var snapshot = desired.View;
+        if (previous.IsEmpty && snapshot.Services.Values.All(service => service.Policy is null))
             return [];
-        var before = previous.ToDictionary(task => task.Id);
+        var previousById = previous.ToDictionary(task => task.Id);
         var tasks = new List<TaskWithPolicy>();
-        foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && !task.IsStandalone))
+        foreach (var task in snapshot.Tasks.Values.Where(task => task.Node == snapshot.Self && !task.IsStandalone))
         {
-            var hasService = view.Services.TryGetValue(task.Service.Value, out var service);
-            if ((hasService ? service!.Policy : before.GetValueOrDefault(task.Id)?.Policy) is { } policy)
+            var hasService = snapshot.Services.TryGetValue(task.Service.Value, out var service);
+            if ((hasService ? service!.Policy : previousById.GetValueOrDefault(task.Id)?.Policy) is { } policy)
                 tasks.Add(new TaskWithPolicy(task.Id, task.Service, [.. AddressesOf(task)], policy));
         }
 
         // A task that this node has set up, but that the managers' state does not list, keeps its last policy.
         var unlisted = desired.PreparedTasks.Values
-            .Where(task => !task.IsStandalone && !view.Tasks.ContainsKey(task.Task.Value))
-            .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
+            .Where(task => !task.IsStandalone && !snapshot.Tasks.ContainsKey(task.Task.Value))
+            .Select(task => previousById.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, snapshot))
             .OfType<TaskWithPolicy>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
         if (unlisted.Length == 0)
             return [.. tasks];
 
         // Skip an unlisted task if its address is in use: the managers may have reassigned it to another task.
-        var usedAddresses = view.Tasks.Values.SelectMany(AddressesOf).ToHashSet();
+        var usedAddresses = snapshot.Tasks.Values.SelectMany(AddressesOf).ToHashSet();
         return [.. tasks, .. unlisted.Where(task => task.Addresses.All(usedAddresses.Add))];
     }
 
     internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) => task.Addresses.SelectMany(RouterState.IpsOf);
 
     /// <summary>After a reboot without managers, the saved network state may predate a task, so its service is unknown.
-    /// To fail closed, the task denies all callers if any service on its networks has an allow-list.</summary>
-    private static TaskWithPolicy? DenyIfUnknown(TaskNetworks task, NetworkView view) =>
-        view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
+    /// To fail closed, the task denies all ingress if any service on its networks has an allow-list.</summary>
+    private static TaskWithPolicy? DenyIfUnknown(TaskNetworks task, NetworkView snapshot) =>
+        snapshot.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)
             .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
             ? new TaskWithPolicy(task.Task, UnknownService, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)

@@ -3,10 +3,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Ends the connections to stopping or removed tasks. Otherwise a conntrack entry (flow) would keep routing its client
-/// to the same task, and a client that only waits for a response would never notice that the task's host has failed.
-/// </summary>
+/// <summary>Ends the connections to draining or removed tasks. Otherwise a conntrack entry (flow) would keep routing
+/// its client to the same task (the flow's server), and a waiting client would never notice a host failure.</summary>
 /// <param name="netns">the path of the router's network namespace</param>
 internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan resetDelay, TimeProvider time)
 {
@@ -24,44 +22,47 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     /// <summary>If true, call <see cref="EndAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
     internal bool HasPendingResets => _resets.Values.Any(schedule => schedule.IsPending);
 
+    /// <summary>The task addresses of the connections whose clients are being challenged or reset.</summary>
     internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
-    /// <summary>Resets the connections to removed tasks. UDP flows and unanswered handshakes to stopping tasks move to
-    /// other tasks with their next packet, but open connections to stopping tasks are kept.</summary>
+    /// <summary>A flow to a removed task or a former primary is dead: it is reset if it is an open connection, and then
+    /// deleted. A flow to a draining or redirected task is kept, unless it can safely move to another task.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
-    /// <param name="leaving">addresses of tasks that still run, but no longer serve</param>
-    /// <param name="isRemoved">whether a flow's task is removed; its conntrack entry is deleted after the reset</param>
-    /// <param name="redirected">addresses of removed tasks whose node may forward their clients to another task</param>
-    /// <returns>the addresses in <paramref name="redirected"/> that have open connections, which are kept</returns>
+    /// <param name="draining">addresses of tasks that still run, but get no new connections</param>
+    /// <param name="redirected">addresses of removed tasks whose node may have redirected clients to another task.
+    /// Those connections still work, but keep using the removed task's address.</param>
+    /// <returns>the addresses in <paramref name="redirected"/> that have open connections</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
-        string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isRemoved,
+        string family, IReadOnlySet<IPAddress> draining, Func<Flow, bool> isToRemovedTask,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
     {
         var flows = Array.FindAll(await _conntrack.ListAsync(family, ct), flow => !IsToExternalServer(flow));
-        var keptServers = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
+        var redirectedInUse = flows.Where(flow => redirected.Contains(flow.Server) && IsOpenThroughPublishedPort(flow))
             .Select(flow => flow.Server).ToHashSet();
-        var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark // set by RefuseOthersAsync
-            || (!keptServers.Contains(flow.Server) && isRemoved(flow))).ToHashSet();
+        var dead = flows.Where(flow => flow.Mark == RouterRules.ResetMark // set by MarkFormerPrimaryFlowsAsync
+            || (!redirectedInUse.Contains(flow.Server) && isToRemovedTask(flow))).ToHashSet();
         var resets = _resets[family];
-        var toChallenge = DueChallenges(resets, flows, dead, keptServers);
+        var toChallenge = DueChallenges(resets, flows, dead, redirectedInUse);
 
         // Deleting a conntrack entry moves its client to another task. That is safe only for UDP and unanswered SYNs.
-        var movable = flows.Where(flow => leaving.Contains(flow.Server) || keptServers.Contains(flow.Server)).ToArray();
-        await _conntrack.DeleteAsync(
-            family, [.. dead.Where(flow => !resets.Contains(flow)), .. movable.Where(flow => flow.IsUdp)], ct);
+        var movable = Array.FindAll(flows, x => draining.Contains(x.Server) || redirectedInUse.Contains(x.Server));
+        var deadWithNoPendingReset = dead.Where(flow => !resets.Contains(flow));
+        await _conntrack.DeleteAsync(family, [.. deadWithNoPendingReset, .. movable.Where(flow => flow.IsUdp)], ct);
         ChallengeSegments.Send(netns, toChallenge);
         await DeleteLostHandshakesAsync(Array.FindAll(movable, flow => flow.State == SynSent), ct);
-        return keptServers;
+        return redirectedInUse;
     }
 
-    /// <summary>Selects the idle clients to provoke into sending a challenge ACK (RFC 5961). A dead connection answers
-    /// that ACK with a reset. Redirected connections are included, as the task's host may have rebooted.</summary>
-    private List<Flow> DueChallenges(ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> kept)
+    /// <summary>A reset needs the client's sequence number, so an idle client is provoked into sending a challenge ACK
+    /// (RFC 5961). The router answers the ACK with a reset if the flow is dead. Redirected flows are challenged too,
+    /// because their task's host may have rebooted.</summary>
+    private List<Flow> DueChallenges(
+        ResetSchedule resets, Flow[] flows, HashSet<Flow> dead, HashSet<IPAddress> redirected)
     {
-        var waiting = _conntrack.AwaitingServer(
-            Array.FindAll(flows, flow => dead.Contains(flow) || kept.Contains(flow.Server) || resets.Contains(flow)));
-        return resets.Advance(waiting, dead.Contains, time.GetElapsedTime(_createdAt));
+        var openConnections = _conntrack.AwaitingServer(Array.FindAll(
+            flows, flow => dead.Contains(flow) || redirected.Contains(flow.Server) || resets.Contains(flow)));
+        return resets.Advance(openConnections, willReset: dead.Contains, time.GetElapsedTime(_createdAt));
     }
 
     private async Task DeleteLostHandshakesAsync(Flow[] unanswered, CancellationToken ct)
@@ -73,17 +74,17 @@ internal sealed class ClientFlows(NetworkTools tools, string netns, TimeSpan res
     }
 
     /// <summary>Marks connections to a database's former primary, so that they are reset immediately.</summary>
-    /// <param name="servers">the address of the current primary task, by the virtual IP that leads to it</param>
+    /// <param name="primaries">the address of the current primary task, by the virtual IP that leads to it</param>
     /// <exception cref="NetworkException">the connections cannot be listed or changed</exception>
     internal async Task MarkFormerPrimaryFlowsAsync(
-        string family, IReadOnlyDictionary<IPAddress, IPAddress> servers, CancellationToken ct)
+        string family, IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
-        if (servers.Count == 0)
+        if (primaries.Count == 0)
             return;
         var flows = await _conntrack.ListAsync(family, ct);
         _conntrack.SetMark(
             flows.Where(flow => flow is { HasPorts: true, Mark: 0 }
-                && servers.TryGetValue(flow.Destination, out var server) && !flow.Server.Equals(server)),
+                && primaries.TryGetValue(flow.Destination, out var primary) && !flow.Server.Equals(primary)),
             RouterRules.ResetMark);
     }
 

@@ -40,7 +40,7 @@ public sealed class DockerRuntime(
     private readonly EventWatcher _events = new(client, cluster, time, log);
     private readonly ContainerLogReader _logs = new(client);
     private readonly ContainerCommands _commands = new(client, time);
-    private readonly OwnedContainers _owned = new();
+    private readonly OwnedContainers _ownedContainers = new();
     private readonly ContainerProcesses _processes = new();
     private readonly EngineShutdown _shutdown = new(client, time);
     private readonly EngineVolumes _volumes = new(client, cluster);
@@ -83,10 +83,10 @@ public sealed class DockerRuntime(
         Invariant.Require(task.ClusterId == cluster, "a runtime makes containers of its own cluster only");
         try
         {
-            var id = await (task.Pod is { } role
-                ? _pods.CreateAsync(_creator, task, role, ct)
+            var id = await (task.Pod is { } roleInPod
+                ? _pods.CreateAsync(_creator, task, roleInPod, ct)
                 : _creator.CreateAsync(task, ct));
-            _owned.AddConnected(id);
+            _ownedContainers.AddConnected(id);
             return id;
         }
         catch (RuntimeException e) when (EngineFailures.RejectedPath(e, task.Container.Mounts) is { } path)
@@ -99,11 +99,11 @@ public sealed class DockerRuntime(
 
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
-        if (!_owned.IsConnected(containerId)) // it may not have joined all of its networks
+        if (!_ownedContainers.IsConnected(containerId)) // it may not be connected to all of its networks yet
         {
             var container = await FindAsync(containerId, ct) ?? throw NotFound(containerId);
             await _networkConnector.CompleteAsync(container, ct);
-            _owned.AddConnected(containerId);
+            _ownedContainers.AddConnected(containerId);
         }
         _creator.Subpaths.Prepare(containerId);
         try
@@ -143,7 +143,7 @@ public sealed class DockerRuntime(
         var options = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = true };
         await StopOrRemoveAsync(
             (docker, token) => docker.Containers.RemoveContainerAsync(containerId, options, token), ChangeTimeout, ct);
-        _owned.Remove(containerId);
+        _ownedContainers.Remove(containerId);
         _creator.Subpaths.Release(containerId);
         await _creator.Networks.RetryPruneAsync(ct);
     }
@@ -165,7 +165,8 @@ public sealed class DockerRuntime(
         var containers = await client.ListContainersAsync(cluster, ct);
         var listed = containers.Select(summary => ObservationReader.Read(summary, cluster))
             .OfType<ContainerObservation>().ToArray();
-        _owned.Replace(listed.Select(container => container.ContainerId));
+        _ownedContainers.Replace(listed.Select(container => container.ContainerId));
+        // Unmounts the volume subpaths of containers that were removed externally.
         await _creator.ReleaseLostSubpathsAsync(containers.Select(container => container.ID), ct);
         await Parallel.ForAsync(
             0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxInspects, CancellationToken = ct },
@@ -210,11 +211,11 @@ public sealed class DockerRuntime(
 
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
-        await foreach (var hint in _events.WatchAsync(ct))
+        await foreach (var change in _events.WatchAsync(ct))
         {
-            if (hint.ContainerId is null)
+            if (change.ContainerId is null) // any container may have changed
                 _creator.Logs.ClearCache();
-            yield return hint;
+            yield return change;
         }
     }
 
@@ -328,8 +329,8 @@ public sealed class DockerRuntime(
         if (await client.FindContainerAsync(containerId, ct) is not { } details
             || ObservationReader.Read(details, cluster) is not { } found)
             return null;
-        _owned.Add(found.ContainerId);
-        _processes.Calibrate(found);
+        _ownedContainers.Add(found.ContainerId);
+        _processes.Calibrate(found); // learns whether container PIDs are visible to this daemon, which FindDead needs
         return details;
     }
 
@@ -383,5 +384,5 @@ public sealed class DockerRuntime(
         new(RuntimeFailure.NotFound, $"No such container in this cluster: '{containerId}'");
 
     private async Task<bool> IsOwnedAsync(string containerId, CancellationToken ct) =>
-        _owned.Contains(containerId) || await InspectAsync(containerId, ct) is not null;
+        _ownedContainers.Contains(containerId) || await InspectAsync(containerId, ct) is not null;
 }

@@ -4,18 +4,19 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// <param name="IsStuck">its node is down or unreachable, so waiting does not help</param>
 internal sealed record RemainingTask(string Text, bool IsStuck);
 
-/// <summary>An import stops a service in Swarm or swarmnet. This finds its tasks that may still be running.</summary>
-/// <param name="nodes">the nodes of the orchestrator that owns the tasks</param>
+/// <summary>Finds the tasks that may still be running after an import has stopped their service.</summary>
+/// <param name="nodes">the nodes of the orchestrator that owns the tasks: either Docker Swarm or swarmnet</param>
+/// <param name="hostnameOfNode">maps a node ID to its machine's host name; null if it is not in swarmnet</param>
 /// <param name="isAssumedDown">whether the user has declared a node powered off, with <c>--assume-down</c></param>
 internal sealed class RemainingTasks(
-    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> swarmnetHostOfNode,
+    IReadOnlyList<NodeDto> nodes, HostContainers engineReports, Func<string, string?> hostnameOfNode,
     Func<string, bool> isAssumedDown)
 {
     /// <param name="dataHosts">the hosts with the service's data, whose engines must confirm that no task runs</param>
     public IEnumerable<RemainingTask> Of(
         IEnumerable<TaskDto> tasks, Func<HostContainer, bool> matches, IEnumerable<string> dataHosts) =>
-        engines.Containers.Where(matches).Select(OfContainer)
-            .Concat(dataHosts.Distinct().Where(IsUnconfirmed).Select(Unconfirmed))
+        engineReports.Containers.Where(matches).Select(OfContainer)
+            .Concat(dataHosts.Distinct().Where(IsUnreachable).Select(OfUnreachableNode))
             .Concat(tasks.Select(OfTask).OfType<RemainingTask>());
 
     private RemainingTask OfContainer(HostContainer container) => IsDown(container.NodeId)
@@ -36,19 +37,19 @@ internal sealed class RemainingTasks(
         if (!IsDown(node))
             return new RemainingTask($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
         var isAccountedFor = isAssumedDown(node) || isAssumedDown(NameOf(node)) || IsVisibleToEngine(task, node);
-        return isAccountedFor ? null : Unconfirmed(NameOf(node));
+        return isAccountedFor ? null : OfUnreachableNode(NameOf(node));
     }
 
-    private bool IsUnconfirmed(string host) => !engines.Reachable.Contains(host) && !isAssumedDown(host);
+    private bool IsUnreachable(string host) => !engineReports.Reachable.Contains(host) && !isAssumedDown(host);
 
-    private static RemainingTask Unconfirmed(string node) => new(
+    private static RemainingTask OfUnreachableNode(string node) => new(
         $"node {node} is unreachable and may still run a task: bring it back, or power it off and add "
             + $"--assume-down {node}", IsStuck: true);
 
     /// <summary>If the task has started and its engine is reachable, the engine's container list shows whether it
     /// still runs. A task that has not started yet may create a container later.</summary>
     private bool IsVisibleToEngine(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
-        && swarmnetHostOfNode(node) is { } host && engines.Reachable.Contains(host);
+        && hostnameOfNode(node) is { } host && engineReports.Reachable.Contains(host);
 
     private bool IsDown(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
 

@@ -18,13 +18,13 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
     private readonly AddressRanges _uplink =
         new([.. networks.Where(network => network.IsUplink).SelectMany(network => network.Subnets)]);
 
-    /// <summary>The uplink is the veth pair through which external clients enter the proxy's namespace.</summary>
+    /// <summary>The uplink is the veth pair through which external clients enter the proxy's netns.</summary>
     public bool IsUplink(IPAddress address) => _uplink.Contains(address);
 
     /// <param name="client">the peer's address, or the one that a trusted proxy has reported</param>
     /// <param name="task">null for a connection from outside</param>
-    public bool Admits(AddressRanges allowed, IPAddress client, TaskOrigin? task, ProxyService site) =>
-        allowed.Contains(client) && (task is null || AdmitsTask(allowed, client, task, site));
+    public bool Admits(AddressRanges allowed, IPAddress client, TaskOrigin? task, ProxyService backend) =>
+        allowed.Contains(client) && (task is null || AdmitsTask(allowed, client, task, backend));
 
     private bool AdmitsTask(AddressRanges allowed, IPAddress client, TaskOrigin task, ProxyService backend)
     {
@@ -34,7 +34,8 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
             return true; // the task shares a network with the backend, so it could bypass the gateway anyway
         if (client.Equals(task.Address))
             return allowed.Contains(task.Node); // the task itself is the client: its node must be listed too
-        // The task matches the trusted proxies, maybe by accident. Trust only the default and the backend's namespace.
+        // The task is on the gateway's list of trusted proxies, maybe by accident, and has reported another client.
+        // Believe it only if its network belongs to the default tenant ("") or to the backend's tenant.
         return network is not null && (network.Namespace.Length == 0 || network.Namespace == backend.Namespace);
     }
 }
