@@ -3,15 +3,15 @@ namespace Orchestrator.Client.Convergence;
 /// <summary>While a command waits for services, prints why their tasks fail. Each cause is printed once.</summary>
 internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
 {
-    /// <summary>Keeps the URL short.</summary>
+    /// <summary>Limits the length of the request URL, which lists the services.</summary>
     private const int MaxServices = 50;
 
     /// <summary>For a crash loop whose output differs each time. The failure that ends the wait is exempt.</summary>
     private const int MaxReportsPerService = 3;
 
     private readonly HashSet<TaskFailureDto> _fetched = [];
-    private readonly HashSet<string> _causes = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _printedCauses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _reportCounts = new(StringComparer.Ordinal);
 
     public async Task ReportAsync(IEnumerable<ObservedService> services, CancellationToken ct)
     {
@@ -20,14 +20,15 @@ internal sealed class FailureReporter(Invocation cli, ProgressPrinter? printer)
         if (suspects.Count == 0)
             return;
         var failures = await cli.Api.ListFailuresAsync(suspects.Select(service => service.State.Name), ct);
+        var isFinalReport = suspects[0].HasFailed; // a failed rollout sorts first, and ends the wait
         var unseen = failures.Where(failure => !_fetched.Contains(failure)
-            && (suspects[0].HasFailed || _counts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
+            && (isFinalReport || _reportCounts.GetValueOrDefault(failure.Service) < MaxReportsPerService));
         foreach (var report in await FailureReport.ReadAsync(cli.Api, unseen, ct))
         {
             _fetched.Add(report.Failure);
-            if (!_causes.Add(CauseOf(report)))
+            if (!_printedCauses.Add(CauseOf(report)))
                 continue;
-            _counts[report.Failure.Service] = _counts.GetValueOrDefault(report.Failure.Service) + 1;
+            _reportCounts[report.Failure.Service] = _reportCounts.GetValueOrDefault(report.Failure.Service) + 1;
             printer?.Erase();
             report.WriteTo(cli.Error);
             await cli.Error.FlushAsync(ct);

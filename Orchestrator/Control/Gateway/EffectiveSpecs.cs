@@ -17,7 +17,8 @@ public static class EffectiveSpecs
             foreach (var revision in EarlierRevisions(state, service))
             {
                 var earlier = NewestSpecOf(state, service.Id, revision);
-                spec = AccessRules.KeepRemoved(EarlierPaths.WithRoutes(state, service, spec, earlier), earlier);
+                var withEarlierRoutes = EarlierPaths.WithRoutes(state, service, spec, earlier);
+                spec = AccessRules.KeepRemoved(withEarlierRoutes, earlier);
                 // Until a new task is ready, path prefixes are stripped as before the update.
                 if (revision == service.UpdateStatus?.From && !HasServingCurrentTask(state, service))
                     spec = EarlierPaths.WithStripPrefixOf(spec, earlier);
@@ -25,9 +26,9 @@ public static class EffectiveSpecs
         return ReferenceEquals(spec, service.Spec) ? service : service with { Spec = spec };
     }
 
-    /// <summary>The newest spec that has this revision's task template. It applies to that revision's tasks, because an
-    /// update that changes only options takes effect without replacing them. Specs without domains are skipped if
-    /// possible, because the tasks may still serve the earlier routes.</summary>
+    /// <summary>The spec that applies to this revision's tasks: the newest one with the same task template, because an
+    /// update that changes only options adds a revision but keeps the tasks. A spec that has domains is preferred,
+    /// because the tasks may still serve domains that a later spec has removed.</summary>
     public static ServiceSpec NewestSpecOf(StateSnapshot state, ServiceId service, ulong revision)
     {
         var original = state.Revision(service, revision)!.Spec;
@@ -49,8 +50,8 @@ public static class EffectiveSpecs
         if (service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused, From: { } from }
             && state.Revision(service.Id, from) is not null && !HasServingCurrentTask(state, service))
             revisions.Add(from);
-        if (service.FormerRoutes is null) // otherwise its tasks still serve routes that another service is taking over
-            revisions.Remove(service.TemplateRevision);
+        if (service.FormerRoutes is null) // no route is moving from this service to another one
+            revisions.Remove(service.TemplateRevision); // so the up-to-date tasks need only the current spec
         return revisions.OrderDescending();
     }
 }

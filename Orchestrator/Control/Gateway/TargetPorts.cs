@@ -6,8 +6,8 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>Infers the container port for a domain (an HTTP ingress route) that has no <c>=PORT</c>. The port is
-/// declared in the spec, detected by the node from the image or the listening sockets, or cached from earlier tasks.
-/// Port 0 means "not set". Pure.</summary>
+/// declared in the spec, detected by the node from the image or the listening sockets, or last known from the tasks
+/// that ran before a scale to zero. Port 0 means "not set". Pure.</summary>
 public static class TargetPorts
 {
     /// <summary>Cached per immutable task map, so that a pass over a service's tasks takes linear time.</summary>
@@ -16,25 +16,24 @@ public static class TargetPorts
     public static bool IsNeeded(ServiceSpec spec) =>
         GatewayOptions.Domains.Of(spec).Any(static route => route.Port == 0);
 
-    /// <summary>The spec does not determine the port, so nodes must detect it.</summary>
     public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
 
-    /// <summary>Chooses what the detected port of a revision's tasks is used for: only diagnosis (Observed), routing
-    /// (Reported), or routing and readiness (Required: the task is not running until its port is known).</summary>
+    /// <summary>Chooses what the detected port of a revision's tasks is used for.</summary>
     public static PortDetection DetectionOf(Service? service, ulong revision)
     {
         if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
             return PortDetection.None;
         if (!NeedsDetection(service.Spec))
-            return PortDetection.Observed;
+            return PortDetection.Observed; // only to diagnose a wrongly declared port
+        // A Reported port is used for routing. With Required, a task is also not running until its port is known.
         // A rollback does not require detection, because it must also restore tasks whose port was always ambiguous.
         var isUpdating = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
     }
 
-    /// <summary>A task whose port is cached does not wait for the detection.</summary>
+    /// <summary>A task does not wait for the detection if its revision has a last known port.</summary>
     public static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) =>
-        state.Service(task.ServiceId) is { } service && CachedPort(state, service, task.Revision) > 0
+        state.Service(task.ServiceId) is { } service && LastPortOf(state, service, task.Revision) > 0
             ? PortDetection.Observed
             : DetectionOf(state.Service(task.ServiceId), task.Revision);
 
@@ -52,7 +51,7 @@ public static class TargetPorts
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
     public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
     {
-        var port = CachedPort(state, service, service.TemplateRevision);
+        var port = LastPortOf(state, service, service.TemplateRevision);
         return port > 0 ? AllDeclared(service.Spec).Add(port) : AllDeclared(service.Spec);
     }
 
@@ -87,41 +86,41 @@ public static class TargetPorts
         var declared = Declared(service.Spec);
         if (declared > 0)
             return declared;
-        return task.Status.Detected is null ? CachedPort(state, service, task.Revision) : DetectedPort(state, task);
+        return task.Status.Detected is null ? LastPortOf(state, service, task.Revision) : DetectedPort(state, task);
     }
 
-    /// <summary>The task runs an older revision, whose spec takes precedence over the current one.</summary>
+    /// <summary>For a task of an older revision, the first of these candidates that is set wins.</summary>
     private static int OfOutdatedTask(StateSnapshot state, Service service, ServiceTask task)
     {
-        var earlier = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision);
+        var oldSpec = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision); // the last with this task template
         int[] candidates =
         [
-            Declared(earlier), DetectedPort(state, task), Declared(service.Spec),
-            .. GatewayOptions.Domains.Of(earlier).Select(route => route.Port),
+            Declared(oldSpec), DetectedPort(state, task), Declared(service.Spec),
+            .. GatewayOptions.Domains.Of(oldSpec).Select(route => route.Port),
         ];
         return Array.Find(candidates, candidate => candidate > 0);
     }
 
-    /// <summary>An update may change a program and its port together, so old tasks keep their ports.</summary>
+    /// <summary>An update may change a program and its port together, so old tasks keep their ports. Up-to-date tasks
+    /// also use the old ports for <c>FormerRoutes</c>, which they serve until another service takes over.</summary>
+    /// <param name="service">with its effective spec, whose routes include the <c>FormerRoutes</c></param>
     /// <returns>overrides for the routes whose current port or TLS setting would be wrong for this task</returns>
     public static ImmutableArray<RouteTarget> RouteOverridesOf(StateSnapshot state, Service service, ServiceTask task)
     {
-        // FormerRoutes are domains that are moving to another service. Until that service is ready, this one serves
-        // them on the ports of its earlier spec.
         var hasOnlyCurrentPorts = task.Revision == service.TemplateRevision && service.FormerRoutes is null;
         if (hasOnlyCurrentPorts || !GatewayOptions.Domains.IsSet(service.Spec))
             return [];
-        var earlier = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision);
-        if (!GatewayOptions.Domains.IsSet(earlier) || ReferenceEquals(earlier, service.Spec))
+        var oldSpec = EffectiveSpecs.NewestSpecOf(state, service.Id, task.Revision);
+        if (!GatewayOptions.Domains.IsSet(oldSpec) || ReferenceEquals(oldSpec, service.Spec))
             return [];
-        var (routes, earlierRoutes) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(earlier));
-        var earlierInferredPort = Of(state, service with { Spec = earlier }, task);
+        var (routes, oldRoutes) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(oldSpec));
+        var oldInferredPort = Of(state, service with { Spec = oldSpec }, task); // as if there had been no update
         var targets = ImmutableArray.CreateBuilder<RouteTarget>();
         foreach (var route in routes)
         {
-            if (EarlierRouteOf(route, routes, earlierRoutes) is not { } old)
+            if (EarlierRouteOf(route, routes, oldRoutes) is not { } oldRoute)
                 continue;
-            var (oldPort, usedTls) = (old.Port > 0 ? old.Port : earlierInferredPort, UsesTls(earlier, old));
+            var (oldPort, usedTls) = (oldRoute.Port > 0 ? oldRoute.Port : oldInferredPort, UsesTls(oldSpec, oldRoute));
             var currentPort = route.Port > 0 ? route.Port : Of(state, service, task);
             if (oldPort > 0 && (oldPort != currentPort || usedTls != UsesTls(service.Spec, route)))
                 targets.Add(new() { Host = route.Host, Path = route.Path, Port = oldPort, UsesTls = usedTls });
@@ -132,10 +131,11 @@ public static class TargetPorts
             RouteOptions.BackendTls.Read(RouteOverrides.LabelsAt(spec, route.Host, route.Path));
     }
 
-    /// <summary>Finds the route of the earlier spec whose port the old tasks use for this route. The earlier route with
-    /// the same name is preferred. Next comes the earlier version of another route that now has this route's port. If
-    /// each spec uses only one port, any earlier route matches.</summary>
-    /// <returns>null if the route adds a port, on which the old tasks may listen too</returns>
+    /// <summary>Finds the earlier route whose port the old tasks use for this route. The first match wins:
+    /// 1. The route with the same name, which is its host and path.
+    /// 2. The earlier version of a route that now has the same port. If a=80 becomes a=90,b=90, then b matches a=80.
+    /// 3. Any route, if the earlier and the current routes each use only one port.</summary>
+    /// <returns>null for an added port, as for b if a=80 becomes a=80,b=90; old tasks may listen on it too</returns>
     public static HttpRoute? EarlierRouteOf(
         HttpRoute route, ImmutableArray<HttpRoute> routes, ImmutableArray<HttpRoute> earlier)
     {
@@ -155,7 +155,7 @@ public static class TargetPorts
             .Distinct().Order()
             .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
 
-    private static int CachedPort(StateSnapshot state, Service service, ulong revision) =>
+    private static int LastPortOf(StateSnapshot state, Service service, ulong revision) =>
         state.AutoscalerOf(service.Id)?.Port is { } known && known.Revision == revision && NeedsDetection(service.Spec)
             ? known.Port
             : 0;

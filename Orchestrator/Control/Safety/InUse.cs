@@ -34,7 +34,7 @@ public sealed class InUse(StateSnapshot state)
         if (service.Revision == 1)
             return [service.Spec];
         var revisions = state.TasksOf(service.Id).Values
-            .Where(task => task.Desired <= TaskState.Complete
+            .Where(task => task.Desired <= TaskState.Complete // not marked for shutdown
                 && (!task.Status.State.IsTerminal() || service.UpdateStatus is { IsPaused: true }))
             .Select(task => task.Revision).ToHashSet();
         revisions.UnionWith((service.Job?.Runs ?? []).Where(run => run.IsActive).Select(run => run.Revision));
@@ -45,9 +45,9 @@ public sealed class InUse(StateSnapshot state)
             .Prepend(service.Spec);
     }
 
-    /// <summary>The services that need this version of a secret or config.</summary>
-    public IEnumerable<Service> ServicesOf(SecretOrConfig file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
-        .Select(use => use.Service).DistinctBy(service => service.Id);
+    public IEnumerable<Service> ServicesOf(SecretOrConfig file) => Specs
+        .Where(use => SpecReferences.Include(use.Spec, file)).Select(use => use.Service)
+        .DistinctBy(service => service.Id);
 
     public bool IsUsed(SecretOrConfig file) => ServicesOf(file).Any() || DnsDomainsOf(file).Any()
         || BackupPolicyOf(file) is not null || BackupRunOf(file) is not null;
@@ -96,8 +96,8 @@ public sealed class InUse(StateSnapshot state)
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
         .Concat(revision.Services.SelectMany(x => SpecReferences.FilesOf(x.Spec)).Select(file => file.Id));
 
-    /// <summary>Whether the service has 0 replicas and only a user can start it again. Idle autoscaled services and
-    /// scheduled jobs start automatically, so they do not count.</summary>
+    /// <summary>Whether the service has 0 replicas and only a user can start it again. Services with an autoscaling
+    /// policy and scheduled jobs start automatically, so they do not count.</summary>
     public static bool IsScaledToZero(StateSnapshot state, Service service) =>
         service.Spec.Mode is { IsJob: false, IsGlobal: false, Replicas: 0 } && state.PolicyOf(service) is null;
 

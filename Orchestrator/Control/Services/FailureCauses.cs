@@ -14,7 +14,7 @@ public static class FailureCauses
         {
             if (!seen.Add(service.Id))
                 continue;
-            var failures = OfFailingSlots(state, service, now).Concat(OfUpdateOrRun(state, service));
+            var failures = OfFailingSlots(state, service, now).Concat(OfUpdateOrJobRun(state, service));
             if (failures.MaxBy(task => task.Meta.UpdatedAt) is { } latest)
                 yield return latest;
             foreach (var other in AwaitedServices(state, service))
@@ -35,23 +35,25 @@ public static class FailureCauses
     private static IEnumerable<ServiceTask> OfFailingSlots(StateSnapshot state, Service service, DateTimeOffset now)
     {
         var (upToDate, currentRun) = (new UpToDate(state, service), service.Job?.Newest?.Number ?? 0);
-        return state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete)
+        return state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete) // not shutting down
             .Select(task => FailedTaskOrPredecessor(state, task, now)).OfType<ServiceTask>()
             .Where(cause => upToDate.Includes(cause) && cause.Run == currentRun);
     }
 
     private static ServiceTask? FailedTaskOrPredecessor(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
-        var cause = IsDegraded(task) || HasFailed(state, task) ? task : FailingSlot.Of(state, task, now)?.Failed;
-        // FailingSlot ignores an exit with code 0, so check the predecessor of a task that is being restarted.
-        if (cause is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
-            cause = state.Task(restart.Replaces);
-        return cause is not null && (cause == task || HasFailed(state, cause)) ? cause : null;
+        if (IsDegraded(task) || HasFailed(state, task))
+            return task;
+        var predecessor = FailingSlot.Of(state, task, now)?.Failed; // null unless the slot has crashed recently
+        // An exit with code 0 is not a crash, so also check the predecessor of any task that is being restarted.
+        if (predecessor is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
+            predecessor = state.Task(restart.Replaces);
+        return predecessor is not null && HasFailed(state, predecessor) ? predecessor : null;
     }
 
     /// <summary>Failed tasks of the latest update or job run. They may have no replacement of the same revision, so
     /// <see cref="OfFailingSlots"/> can miss them.</summary>
-    private static IEnumerable<ServiceTask> OfUpdateOrRun(StateSnapshot state, Service service)
+    private static IEnumerable<ServiceTask> OfUpdateOrJobRun(StateSnapshot state, Service service)
     {
         var failed = state.TasksOf(service.Id).Values.Where(task => HasFailed(state, task));
         if (service.Job?.Newest is { Outcome: JobOutcome.Failed } run)
@@ -70,6 +72,7 @@ public static class FailureCauses
         || (task.Status.State == TaskState.Complete // exit code 0 is a failure if the task is restarted
             && Restarts.Next(task, Restarts.PolicyFor(state, task)) is not null);
 
+    /// <summary>The dependencies if the service cannot start yet; otherwise the jobs that its update awaits.</summary>
     private static IEnumerable<Service> AwaitedServices(StateSnapshot state, Service service) =>
         StartGate.ReasonToWait(state, service) is null
             ? UpdateGate.AwaitedJobs(state, service)

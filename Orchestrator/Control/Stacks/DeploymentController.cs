@@ -4,17 +4,17 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Advances stack deployments, and records changes made outside a deployment as stack revisions. The reconcile
-/// keys are <c>NAMESPACE/STACK</c>.</summary>
+/// <summary>Advances stack deployments, and saves drift (changes made outside a deployment) as stack revisions, after a
+/// debounce delay. The reconcile keys are <c>NAMESPACE/STACK</c>.</summary>
 public sealed class DeploymentController : IController
 {
     /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
     private static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>A stack that keeps changing is recorded this often. Each record holds all of its specs.</summary>
+    /// <summary>A stack that keeps changing gets a revision this often. Each revision holds all of its specs.</summary>
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(10);
 
-    private readonly Dictionary<string, PendingRecord> _pending = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DebounceTimer> _driftTimers = new(StringComparer.Ordinal);
 
     public string Name => "deployments";
 
@@ -29,7 +29,7 @@ public sealed class DeploymentController : IController
         {
             var all = state.Services.Values.Select(KeyOf).OfType<string>()
                 .Union(state.All(StoredKinds.StackRevisions).Values.Select(KeyOf).OfType<string>()).ToList();
-            all.ForEach(key => _pending.TryAdd(key, default));
+            all.ForEach(key => _driftTimers.TryAdd(key, new(DueAt: null, Deadline: null)));
             return all;
         }
         return StacksChangedBy(change.Keys.Value, state, before);
@@ -40,25 +40,25 @@ public sealed class DeploymentController : IController
         var parts = key.Split('/', 2);
         var stack = parts[1];
         context = context with { State = context.State.In(parts[0]) };
-        if (_pending.TryGetValue(key, out var pending) && pending.DueAt is null)
+        if (_driftTimers.TryGetValue(key, out var timer) && timer.DueAt is null) // a new change restarts the timer
         {
-            var deadline = pending.Deadline ?? context.Now + MaxDelay;
-            _pending[key] = pending = new(new[] { context.Now + DebounceDelay, deadline }.Min(), deadline);
+            var deadline = timer.Deadline ?? context.Now + MaxDelay;
+            _driftTimers[key] = timer = new(new[] { context.Now + DebounceDelay, deadline }.Min(), deadline);
         }
-        var recordAt = pending.DueAt;
-        if (recordAt <= context.Now)
+        var saveDriftAt = timer.DueAt;
+        if (saveDriftAt <= context.Now)
         {
-            _pending[key] = pending with { Deadline = null };
-            if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)
-                return new([new Transaction { Changes = record }], context.Now); // decide again after the commit
-            _pending.Remove(key);
-            recordAt = null;
+            _driftTimers[key] = timer with { Deadline = null }; // a later change gets the full MaxDelay again
+            if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } changes)
+                return new([new Transaction { Changes = changes }], context.Now); // decide again after the commit
+            _driftTimers.Remove(key); // no drift is left to save
+            saveDriftAt = null;
         }
         var routes = RouteCutovers.Decide(context, stack); // moves a domain's traffic once its new service is ready
         var decision = routes.Changes.IsEmpty ? DeploymentLifecycle.Advance(context, stack) : routes;
         return new(
             decision.Changes.IsEmpty ? [] : [new Transaction { Changes = decision.Changes }],
-            new[] { recordAt, routes.RequeueAt, decision.RequeueAt }.Min());
+            new[] { saveDriftAt, routes.RequeueAt, decision.RequeueAt }.Min());
     }
 
     private static string? KeyOf(IStoreObject? value) => value switch
@@ -87,7 +87,7 @@ public sealed class DeploymentController : IController
         return keys;
     }
 
-    /// <summary>A new service revision must be recorded. Other changes matter only during a deployment.</summary>
+    /// <summary>A new service revision may be drift. Other changes matter only during a deployment.</summary>
     private List<string> StacksToReconcile(Service? old, Service? service, StateSnapshot state)
     {
         List<string> keys = [.. new[] { KeyOf(old), KeyOf(service) }.OfType<string>()];
@@ -95,7 +95,7 @@ public sealed class DeploymentController : IController
             return keys;
         if (old?.Revision != service?.Revision)
         {
-            keys.ForEach(key => _pending[key] = _pending.GetValueOrDefault(key) with { DueAt = null });
+            keys.ForEach(key => _driftTimers[key] = _driftTimers.GetValueOrDefault(key) with { DueAt = null });
             return keys;
         }
         var isActive = !service!.PendingRoutes.IsEmpty || !old!.PendingRoutes.IsEmpty
@@ -103,6 +103,7 @@ public sealed class DeploymentController : IController
         return isActive ? keys : [];
     }
 
-    /// <summary>When to record a stack's changes. The times are null until <see cref="Decide"/> sets them.</summary>
-    private readonly record struct PendingRecord(DateTimeOffset? DueAt, DateTimeOffset? Deadline);
+    /// <param name="DueAt">when to save the drift; null after each change, until <see cref="Decide"/> sets it</param>
+    /// <param name="Deadline">the limit for <c>DueAt</c>, counted from the first unsaved change; null until set</param>
+    private readonly record struct DebounceTimer(DateTimeOffset? DueAt, DateTimeOffset? Deadline);
 }

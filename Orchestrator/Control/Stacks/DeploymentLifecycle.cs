@@ -9,10 +9,12 @@ namespace Orchestrator.Control.Stacks;
 /// The state machine of a <see cref="Deployment"/>, which is one deploy or rollback of a stack. Pure.
 /// A deployment is Running until its services are ready, then Pruning while it deletes the objects that the stack no
 /// longer defines, and then Succeeded. It may instead end as Failed, or as Superseded by a newer one.
-/// As in Helm, each deployment is stored in a revision. A revision is open while a client is still sending its changes.
-/// An external revision records drift: changes by other commands, such as <c>service update</c>.
+/// As in Helm, each deployment is stored in a revision, which is a snapshot of the stack's objects. An external
+/// revision records drift: changes by other commands, such as <c>service update</c>.
 /// </summary>
-/// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
+/// <remarks>Redeploying the same objects reuses their revision. <c>State</c> describes only the latest attempt.
+/// <c>WasReady</c> and <c>HasSucceeded</c> stay true once any attempt has succeeded, and <c>HasFailed</c> then stays
+/// false. Every state parameter is scoped to the stack's namespace.</remarks>
 public static class DeploymentLifecycle
 {
     /// <summary>Polling detects changes that trigger no reconciliation, such as the end of a restore.</summary>
@@ -44,6 +46,7 @@ public static class DeploymentLifecycle
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
         var history = new StackRevisions(state, stack);
+        // "swarmnet apply" keeps no history. While a revision is unfinished, a client is still sending its changes.
         if (stack == StackLabels.Applied || history.Unfinished is not null)
             return [];
         if (objects.Services.FirstOrDefault() is not { } anyService)
@@ -62,7 +65,7 @@ public static class DeploymentLifecycle
             revision.Deployment?.State == DeploymentState.Running
                 ? ApplyStatus(revision, DeploymentProgress.Of(context, revision))
                 : revision);
-        return [.. history.Store(next)];
+        return [.. history.Store(next)]; // the changes that replace the stored history
     }
 
     /// <summary>Simulates <see cref="SyncHistory"/>, because the history that the leader stores can lag.</summary>
@@ -74,26 +77,26 @@ public static class DeploymentLifecycle
         return StateStore.After(state, new() { Changes = SyncHistory(context, stack) }, out _)!.In(state.Scope!);
     }
 
-    /// <summary>Records an already applied deployment or rollback. Call <see cref="SyncHistory"/> first.</summary>
-    /// <param name="request">the new revision with its deployment, but without its number and objects</param>
-    public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision request)
+    /// <summary>Adds an already applied deployment or rollback to the history, and supersedes the active deployments
+    /// that conflict with it. Call <see cref="SyncHistory"/> first.</summary>
+    /// <param name="incoming">the new revision with its deployment, but without its number and objects</param>
+    public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision incoming)
     {
-        var state = context.State;
-        var history = new StackRevisions(state, request.Stack);
-        var deployment = request.Deployment!;
-        var started = history.Record(request with { Number = StackRevisions.NumberAfter(history.All) });
-        var next = history.All.ToList();
-        if (history.Newest is { } newest && IsRedeployment(newest, started, state))
+        var history = new StackRevisions(context.State, incoming.Stack);
+        var requested = incoming.Deployment!;
+        incoming = history.Record(incoming with { Number = StackRevisions.NumberAfter(history.All) }); // adds objects
+        var earlier = history.All.ToList();
+        if (history.Newest is { } newest && IsRedeployment(newest, incoming, context.State))
         {
-            next.RemoveAt(next.Count - 1); // the merged revision replaces the newest
-            started = MergeIntoNewest(newest, started);
-            if (IsRedundant(context, newest, started))
+            earlier.RemoveAt(earlier.Count - 1); // the merged revision replaces the newest
+            incoming = MergeIntoNewest(newest, incoming);
+            if (IsRedundant(context, newest, incoming))
                 return (newest.Number, []);
         }
-        if (started.Deployment!.Services.IsEmpty) // no service to wait for
-            started = ApplyStatus(started, RolloutStatus.Ready);
-        next = next.ConvertAll(old => ConflictsWith(old, deployment) ? Superseded(old, started.Number) : old);
-        return (started.Number, [.. history.Store([.. next, started])]);
+        if (incoming.Deployment!.Services.IsEmpty) // no service to wait for
+            incoming = ApplyStatus(incoming, RolloutStatus.Ready);
+        earlier = earlier.ConvertAll(old => ConflictsWith(old, requested) ? Superseded(old, incoming.Number) : old);
+        return (incoming.Number, [.. history.Store([.. earlier, incoming])]);
     }
 
     /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
@@ -104,10 +107,8 @@ public static class DeploymentLifecycle
             .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
         var changed = current.Services.Select(item => item.Spec)
             .Where(spec => !lastGood.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
-        return current with
-        {
-            Deployment = new() { StartedAt = now, Services = [.. changed.Select(spec => spec.Name)] },
-        };
+        var deployment = new Deployment { StartedAt = now, Services = [.. changed.Select(spec => spec.Name)] };
+        return current with { Deployment = deployment };
     }
 
     private static bool ConflictsWith(StackRevision revision, Deployment deployment) =>
@@ -124,12 +125,12 @@ public static class DeploymentLifecycle
         if (deployment.State == DeploymentState.Pruning)
             return new(Pruning.Next(context, revision), null);
         var status = DeploymentProgress.Of(context, revision);
-        // Another command changed or removed a service. The revision that records this supersedes the deployment.
+        // Replaced: another command changed or removed a service. Once that drift has a revision, it takes over.
         if (status.Stage == RolloutStage.Replaced && history.Newest != revision && !history.HasExternalChanges)
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
         return ReferenceEquals(next, revision)
-            ? new(Pruning.RemoveBlocking(context, revision), status.RequeueAt)
+            ? new(Pruning.RemoveBlocking(context, revision), status.RequeueAt) // prunes early if new tasks do not fit
             : Updated(next);
 
         static Decision Updated(StackRevision next) => new([Change.Update(next)], null);
@@ -157,85 +158,84 @@ public static class DeploymentLifecycle
         Deployment = revision.Deployment! with { State = DeploymentState.Superseded, Successor = successor },
     };
 
-    /// <summary>Whether the new revision only redeploys the newest one: both have the same objects, and the new one
-    /// does not wait for a service that the newest one prunes.</summary>
-    private static bool IsRedeployment(StackRevision newest, StackRevision started, StateSnapshot state)
+    /// <summary>Whether the incoming revision only redeploys the newest one: both have the same objects, and the
+    /// incoming one does not wait for a service that the newest one prunes.</summary>
+    private static bool IsRedeployment(StackRevision newest, StackRevision incoming, StateSnapshot state)
     {
-        var current = started;
-        if (newest.Deployment is { IsActive: true } active)
-        {
-            var pruned = active.Removals.Select(removal => state.Services.GetValueOrDefault(removal.Key)?.Spec.Name);
-            if (started.Deployment!.Services.Intersect(pruned).Any())
-                return false;
-            current = new StackObjects(state, started.Stack)
-                .RecordIn(started, active.Removals.Union(started.Deployment.Removals));
-        }
-        return StackRevisions.HaveSameObjects(newest, current);
+        if (newest.Deployment is not { IsActive: true } ongoing)
+            return StackRevisions.HaveSameObjects(newest, incoming);
+        var pruned = ongoing.Removals.Select(removal => state.Services.GetValueOrDefault(removal.Key)?.Spec.Name);
+        if (incoming.Deployment!.Services.Intersect(pruned).Any())
+            return false;
+        var incomingAfterPruning = new StackObjects(state, incoming.Stack)
+            .RecordIn(incoming, omitted: ongoing.Removals.Union(incoming.Deployment.Removals));
+        return StackRevisions.HaveSameObjects(newest, incomingAfterPruning);
     }
 
-    private static StackRevision MergeIntoNewest(StackRevision newest, StackRevision started)
+    /// <summary>Gives the newest revision the incoming deployment, which inherits any unfinished work.</summary>
+    private static StackRevision MergeIntoNewest(StackRevision newest, StackRevision incoming)
     {
-        var deployment = started.Deployment! with { WasReady = newest.HasSucceeded };
-        if (newest.Deployment is { IsActive: true } active)
+        var deployment = incoming.Deployment! with { WasReady = newest.HasSucceeded };
+        if (newest.Deployment is { IsActive: true } ongoing)
             deployment = deployment with
             {
-                StartedAt = active.StartedAt,
-                Services = [.. active.Services.Union(deployment.Services)],
-                Removals = [.. active.Removals.Union(deployment.Removals)],
+                StartedAt = ongoing.StartedAt,
+                Services = [.. ongoing.Services.Union(deployment.Services)],
+                Removals = [.. ongoing.Removals.Union(deployment.Removals)],
             };
         var names = newest.Services.Select(item => item.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return newest with
         {
-            HasFailed = false, Deployment = deployment, BuiltImages = started.BuiltImages,
-            Services = started.Services.RemoveAll(item => !names.Contains(item.Spec.Name)),
+            HasFailed = false, Deployment = deployment, BuiltImages = incoming.BuiltImages,
+            Services = incoming.Services.RemoveAll(item => !names.Contains(item.Spec.Name)),
         };
     }
 
     /// <summary>Whether storing the redeployment would not change the outcome that is already recorded.</summary>
-    private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision repeated)
+    private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision merged)
     {
         if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
-            return repeated.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(repeated.BuiltImages)
-                && DeploymentProgress.Of(context, repeated).Stage == RolloutStage.Ready;
+            return merged.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(merged.BuiltImages)
+                && DeploymentProgress.Of(context, merged).Stage == RolloutStage.Ready;
         // Otherwise, only a merge that changed nothing is redundant.
-        return Canonical.Same(newest with { Services = [] }, repeated with { Services = [] })
-            && newest.Services.Select(WithoutSpec).SequenceEqual(repeated.Services.Select(WithoutSpec));
+        return Canonical.Same(newest with { Services = [] }, merged with { Services = [] })
+            && newest.Services.Select(WithoutSpec).SequenceEqual(merged.Services.Select(WithoutSpec));
     }
 
     private static (ulong, string, string?) WithoutSpec(RecordedService service) =>
         (service.Revision, service.RegistryAuth, service.RolledBackImage);
 
-    /// <summary>Returns the closed revisions, plus an external revision if the stack has drifted. It replaces the
-    /// previous external revision if that one is still Running and its services have the same versions.</summary>
+    /// <summary>Returns the finished revisions, plus an external revision if the stack has drifted. It replaces the
+    /// previous external revision if that one is still rolling out the same task templates.</summary>
     private static List<StackRevision> WithExternalRevision(ReconcileContext context, StackRevisions history)
     {
-        var next = history.WithCurrentState(context.Now);
-        if (next is not [.., { Meta.Version: 0, IsExternal: true } current]) // version 0: not stored yet
-            return next;
-        next.RemoveAt(next.Count - 1);
-        var last = next.LastOrDefault();
-        current = current with { Author = AuthorOf(context.State, last, current) };
-        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && HasSameVersions(current, last))
+        var revisions = history.WithCurrentState(context.Now); // appends a revision for any unrecorded changes
+        if (revisions is not [.., { Meta.Version: 0, IsExternal: true } drift]) // version 0: not stored yet
+            return revisions;
+        revisions.RemoveAt(revisions.Count - 1);
+        var last = revisions.LastOrDefault();
+        drift = drift with { Author = AuthorOf(context.State, last, drift) };
+        if (last is { IsExternal: true, Deployment.State: DeploymentState.Running } && KeepsTaskTemplates(drift, last))
         {
-            next.RemoveAt(next.Count - 1);
-            current = current with { Number = last.Number, Meta = last.Meta };
+            revisions.RemoveAt(revisions.Count - 1);
+            drift = drift with { Number = last.Number, Meta = last.Meta };
         }
-        return [.. next, WithDeployment(current with { HasFailed = false }, next, context.Now)];
+        return [.. revisions, WithDeployment(drift with { HasFailed = false }, revisions, context.Now)];
     }
 
-    /// <summary>Every service that the last deployment waits for still has the same version.</summary>
-    private static bool HasSameVersions(StackRevision current, StackRevision last)
+    /// <summary>Every service that the last deployment waits for still has the same task template.</summary>
+    private static bool KeepsTaskTemplates(StackRevision drift, StackRevision last)
     {
-        var specs = current.Services.ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
+        var specs = drift.Services.ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
         return last.Services.IntersectBy(last.Deployment!.Services, old => old.Spec.Name).All(old =>
             specs.TryGetValue(old.Spec.Name, out var spec) && TemplateIdentity.AreSameVersion(old.Spec, spec));
     }
 
     /// <summary>The author of the latest service change since the last revision; empty if unknown.</summary>
-    private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision current)
+    private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision drift)
     {
         var known = (last?.Services ?? []).Select(item => (item.Spec.Name, item.Revision));
-        return current.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
+        return drift.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
             .Select(item => state.Revision(state.ServiceNamed(item.Spec.Name)!.Id, item.Revision))
             .MaxBy(revision => revision?.Meta.CreatedAt)?.Author ?? "";
     }

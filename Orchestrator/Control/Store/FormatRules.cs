@@ -18,20 +18,22 @@ public static class FormatRules
         return format;
     }
 
-    /// <summary>While a manager runs version 0.4 or earlier, the reason is stored only in the message.</summary>
+    /// <summary>Clears the structured reason while a manager runs version 0.4 or earlier. The message stays.</summary>
     internal static UpdateStatus ToStore(UpdateStatus status, int format) =>
-        format < Formats.Version05 ? status.WithMessage(status.Message) : status;
+        format < Formats.Version05 ? status.WithMessage(status.Message, reason: UpdateReason.None) : status;
 
-    /// <inheritdoc cref="ToStore(UpdateStatus, int)"/>
+    /// <summary>Clears the structured conditions while a manager runs version 0.4 or earlier.</summary>
     public static Node ToStore(Node node, int format) =>
         format < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
 
-    // Each rule tests the newest format first. Formats are numbers, named after a release or its main feature:
-    // Teams brought users and namespaces, Usage autoscaling and queues, and DataSafety is version 0.4.
+    // Each pattern tests for a field or value that older formats lack, newest format first. Formats are numbers, named
+    // after a release or a feature. From newest to oldest: Version05, DataSafety (version 0.4), Plugins, Usage
+    // (autoscaling and queues), Pods, Gateway, Teams (users and namespaces), Volumes, Secrets and Hooks (webhooks),
+    // Lifecycle (jobs and updates), Images, Networks, Lowest.
 
     internal static int OfCluster(Cluster cluster) => cluster switch
     {
-        { Restores.IsEmpty: false } => Formats.Version05,
+        { Restores.IsEmpty: false } => Formats.Version05, // restores from a cluster backup
         { HostAccessIgnoredUntil: not null } => Formats.DataSafety,
         { Spec.PrometheusCredentials.Length: > 0 } => Formats.Usage,
         { Spec.Strategy: SchedulingStrategy.Usage } => Formats.Usage,
@@ -44,7 +46,7 @@ public static class FormatRules
 
     internal static int OfNode(Node node) => node switch
     {
-        { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Formats.Version05,
+        { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Formats.Version05, // a duplicate node
         { Description.Networking.FailingRoutes.IsEmpty: false } => Formats.Version05,
         { Description.Networking.UnreachablePeers.IsEmpty: false } => Formats.Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(
@@ -70,7 +72,7 @@ public static class FormatRules
     {
         { IsTombstone: true } => Formats.Version05,
         { Lock: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => Formats.DataSafety,
-        { Lock.IsLoading: true } => Formats.DataSafety,
+        { Lock.IsLoading: true } => Formats.DataSafety, // a restore is loading a database dump
         { Lock: not null } or { IsIncomplete: true } or { StoredDataId.Length: > 0 } => Formats.Pods,
         _ => Formats.Volumes,
     };
@@ -153,11 +155,11 @@ public static class FormatRules
         { Status: { ImageVolumes.IsEmpty: false } or { IsRestarting: true } } => Formats.DataSafety,
         { Nomination: not null } => Formats.Usage,
         { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Formats.Pods,
-        { Status.Detected: not null } => Formats.Gateway,
+        { Status.Detected: not null } => Formats.Gateway, // detected container ports
         { RunningSince: not null } or { PinnedNode: not null } or { Run: not 0 } => Formats.Lifecycle,
         { Eviction.IsDrain: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } =>
             Formats.Lifecycle,
-        { Status.Notice.Length: > 0 } => Formats.Images,
+        { Status.Notice.Length: > 0 } => Formats.Images, // an informational message
         { Addresses.IsEmpty: false } => Formats.Networks,
         _ => Formats.Lowest,
     };

@@ -6,17 +6,17 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which node's copy of a volume <c>docker run -v</c> mounts. Pure.</summary>
 /// <remarks>A volume has either one bound copy, like a local PersistentVolume, or independent per-node copies. A copy
-/// is current (<c>IsActive</c>) while tasks may mount it, and stale once another copy has replaced it.</remarks>
+/// is active while tasks may mount it, and stale once another copy has replaced it.</remarks>
 public static class CurrentCopies
 {
-    /// <summary>The bound copy, or else the active per-node copies. Empty if the name has no active copy.</summary>
+    /// <summary>The current copies: the active bound copy, or else the active per-node copies. May be empty.</summary>
     public static Volume[] Of(StateSnapshot state, string name)
     {
         var active = CopiesOf(state, name).Where(copy => copy.IsActive).ToArray();
         return Array.Find(active, copy => copy.IsBound) is { } bound ? [bound] : active;
     }
 
-    /// <summary>Resolves the name to the Docker volume to mount on this node, or to the reason for a refusal.</summary>
+    /// <summary>Resolves the name to the Docker volume to mount on this node, or to a rejection.</summary>
     public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
     {
         var copies = CopiesOf(state, name).ToArray();
@@ -24,22 +24,22 @@ public static class CurrentCopies
         // After a cluster restore, the state may lack copies until the nodes have reported their volumes.
         if (PendingReports.IsReportPending(state.Node(node)))
             return resolved with { Rejection = PendingReports.WaitMessage(state.Node(node)!) };
-        var restoreWait = new PendingReports(state, default).ReasonToWait(name, failsOver: false);
+        var waitReason = new PendingReports(state, now: default).ReasonToWait(name, failsOver: false); // null if none
         if (Array.Find(copies, copy => copy.IsActive && copy.NodeId == node) is { } own)
-            return resolved with { EngineName = own.EngineName, Rejection = restoreWait ?? RejectionFor(state, own) };
-        return resolved with { Rejection = RejectionWithoutCopy(state, node, name, copies, restoreWait) };
+            return resolved with { EngineName = own.EngineName, Rejection = waitReason ?? RejectionFor(state, own) };
+        return resolved with { Rejection = RejectionWithoutCopy(state, node, name, copies, waitReason) };
     }
 
     /// <returns>why a node without an active copy must not mount the volume; empty if it may</returns>
     private static string RejectionWithoutCopy(
-        StateSnapshot state, NodeId node, string name, Volume[] copies, string? restoreWait)
+        StateSnapshot state, NodeId node, string name, Volume[] copies, string? waitReason)
     {
         var wouldMountStaleCopy = copies.Any(copy => copy.NodeId == node && copy.EngineName == name);
-        var isUserVolume = state.Node(node)?.Description.Volumes?.Find(name) is { Id.Length: 0, Identity: null };
-        if (!wouldMountStaleCopy && isUserVolume)
+        var dockerVolume = state.Node(node)?.Description.Volumes?.Find(name);
+        if (!wouldMountStaleCopy && dockerVolume is { Id.Length: 0, Identity: null }) // it has no swarmnet metadata
             return ""; // the user created this volume directly in Docker, so it is not one of the copies
         if (copies.Length == 0)
-            return restoreWait ?? ""; // Docker would create it empty, but a node yet to report may have the data
+            return waitReason ?? ""; // Docker would create it empty, but a node yet to report may have the data
         return Of(state, name) switch
         {
             [{ IsPerNode: true }, ..] when !wouldMountStaleCopy => "", // each node may have its own copy
@@ -49,8 +49,8 @@ public static class CurrentCopies
         };
     }
 
-    /// <returns>a warning if the node is older than version 0.4, so that <c>docker run</c> would mount a stale copy;
-    /// otherwise null</returns>
+    /// <returns>a warning if the node lacks the <c>DataSafety</c> capability of version 0.4, so that <c>docker run</c>
+    /// would mount a stale copy; otherwise null</returns>
     public static string? OlderNodeWarning(Node? node, string name) =>
         node?.Description is { RunsContainers: true } host && !host.Capabilities.HasFlag(AgentCapabilities.DataSafety)
             ? $"node {host.Hostname} runs an older version of swarmnet, so docker run -v {name} there will not mount "
@@ -76,7 +76,7 @@ public static class CurrentCopies
         state.Volumes.StartingWith($"{name}/").Select(pair => pair.Value)
             .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());
 
-    /// <summary>Whether the Docker volume was deleted. A copy that is not created yet has no label.</summary>
+    /// <summary>Whether swarmnet has created and labeled the Docker volume, but the node no longer has it.</summary>
     private static bool IsDeleted(StateSnapshot state, Volume copy) =>
         copy.IsLabelled && new VolumeUsers(state).IsMissing(copy)
         && state.Node(copy.NodeId)!.Description.Volumes?.Find(copy.EngineName) is null;

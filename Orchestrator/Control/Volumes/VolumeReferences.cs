@@ -43,8 +43,8 @@ public sealed class VolumeReferences(StateSnapshot state, (Service Service, Serv
     {
         if (VolumeLocks.ReasonOf(copy) is { } lockReason)
             return $"{lockReason}: wait until that has finished, or cancel it";
-        if (copy is { IsStale: true, IsIncomplete: false }) // an incomplete copy has no usable data
-            return RejectionForInactive(copy.Name, mayBeNewerThanState: false);
+        if (copy is { IsStale: true, IsIncomplete: false }) // it was replaced, but still has usable data
+            return RejectionIfMayBeNewest(copy.Name, mayBeNewerThanState: false);
         var user = Users.UsersOf(copy).Select(task => $"task {state.NameOf(task)}").Min(StringComparer.Ordinal)
             ?? ServicesOf(copy).Select(service => $"service {service.Spec.Name}").FirstOrDefault();
         return user is null ? null : $"volume {copy.DisplayName} is in use by {user}: remove the service first; or, to "
@@ -55,23 +55,23 @@ public sealed class VolumeReferences(StateSnapshot state, (Service Service, Serv
     /// <inheritdoc cref="RejectionFor(Volume)"/>
     public string? RejectionFor(Node node, string engineName)
     {
-        if (PendingReports.IsReportPending(node))
+        if (PendingReports.IsReportPending(node)) // the node has not listed its volumes since a cluster restore
             return PendingReports.WaitMessage(node);
         var stored = state.VolumesOn(node.Id).FirstOrDefault(copy => copy.EngineName == engineName);
         var isActiveOrLocked = stored is { IsActive: true } or { Lock: not null };
-        return isActiveOrLocked ? RejectionFor(stored!) : RejectionByName(node, engineName, stored);
+        return isActiveOrLocked ? RejectionFor(stored!) : RejectionFromInventory(node, engineName, stored);
     }
 
-    /// <summary>Checks a Docker volume that the cluster state lists as inactive, or not at all. The node's inventory
-    /// gives the volume's name in the cluster, and shows whether its data may be newer than the state.</summary>
-    private string? RejectionByName(Node node, string engineName, Volume? stored)
+    /// <summary>Checks a Docker volume that the cluster state lists as inactive, or not at all. Its data may be newer
+    /// than the state if the node's inventory shows a later generation of the copy, or an unknown copy.</summary>
+    private string? RejectionFromInventory(Node node, string engineName, Volume? stored)
     {
         var reported = node.Description.Volumes?.Find(engineName);
         var name = stored?.Name ?? reported?.CopyOf ?? engineName;
         var isManaged = reported is { Id.Length: > 0 } or { Identity: not null };
         var mayBeNewerThanState = stored is null ? isManaged : VolumeReference.To(stored).HasBecomeCurrent(reported);
         if (CopiesOf(name).Any())
-            return RejectionForInactive(name, mayBeNewerThanState);
+            return RejectionIfMayBeNewest(name, mayBeNewerThanState);
         return ServicesByVolume[name].Concat(ServicesByVolumeOn(node)[name]).FirstOrDefault() is { } service
             ? $"volume {EngineNames.DisplayName(name)} is in use by service {service.Spec.Name}: "
                 + "remove the service first"
@@ -80,7 +80,7 @@ public sealed class VolumeReferences(StateSnapshot state, (Service Service, Serv
 
     /// <summary>Protects an inactive copy while the active one is unavailable: it may have the only data.</summary>
     /// <param name="mayBeNewerThanState">true if the state may be outdated, as after a cluster restore</param>
-    private string? RejectionForInactive(string name, bool mayBeNewerThanState)
+    private string? RejectionIfMayBeNewest(string name, bool mayBeNewerThanState)
     {
         var mayBeNewest = mayBeNewerThanState || CopiesOf(name).Any(copy => copy.IsActive && IsUnavailable(copy));
         return mayBeNewest && ServicesByVolume[name].FirstOrDefault() is { } service

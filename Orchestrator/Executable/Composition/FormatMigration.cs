@@ -10,13 +10,12 @@ namespace Orchestrator.Executable.Composition;
 /// <summary>Builds the transaction that raises the cluster's format version and migrates the data. Pure.</summary>
 internal static class FormatMigration
 {
-    /// <param name="network">the ID for the ingress network, if the migration creates it</param>
-    public static Transaction To(int target, StateSnapshot state, NetworkId network, DateTimeOffset now)
+    public static Transaction To(int target, StateSnapshot state, NetworkId newIngressId, DateTimeOffset now)
     {
         var (cluster, changes) = (state.Cluster!, new List<Change>());
         if (Introduces(Formats.Networks))
         {
-            var ingress = IngressNetwork.New(state, cluster, network, now);
+            var ingress = IngressNetwork.New(state, cluster, newIngressId, now);
             cluster = ingress.Cluster;
             changes.Add(Change.Create(ingress.Network));
         }
@@ -28,15 +27,14 @@ internal static class FormatMigration
             cluster = cluster with { Spec = cluster.Spec with { Labels = labels } };
             changes.AddRange(VolumeAdoption.Of(state, now));
         }
-        // Existing services keep running without the privileged, devices and pid keys, which 0.1 and 0.2 ignored.
-        if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } until)
-            cluster = cluster with { HostAccessIgnoredUntil = until };
-        // Version 0.3 also requested the OIDC scope offline_access. The field that keeps this needs Version05.
+        // DataSafety is the format of version 0.4. Services created up to the cutoff time keep running without the
+        // Compose keys privileged, devices and pid, which versions 0.1 and 0.2 ignored.
+        if (Introduces(Formats.DataSafety) && IgnoredHostAccess.Until(state) is { } cutoffTime)
+            cluster = cluster with { HostAccessIgnoredUntil = cutoffTime };
+        // Keep requesting the OIDC scope offline_access, as version 0.3 did. Only version 0.5 can store this flag.
         if (Introduces(Formats.DataSafety) && target >= Formats.Version05)
-            changes.AddRange(
-                from provider in state.All(StoredKinds.IdentityProviders).Values
-                where !provider.Scopes.IsEmpty
-                select Change.Update(provider with { AddsOfflineScope = true }));
+            foreach (var provider in state.All(StoredKinds.IdentityProviders).Values.Where(one => !one.Scopes.IsEmpty))
+                changes.Add(Change.Update(provider with { AddsOfflineScope = true }));
         if (!ReferenceEquals(cluster, state.Cluster))
             changes.Insert(0, Change.Update(cluster));
         return new Transaction { Format = target, Changes = [.. changes] };

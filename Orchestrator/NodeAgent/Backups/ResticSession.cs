@@ -135,7 +135,7 @@ internal sealed class ResticSession(
         if (request.Operation == ResticOperation.BackUpStopped
             && await Volumes.FindVolumeUserAsync(request.Volume!, ct) is { } user)
             throw new ResticException($"container {user} is using the volume: stop it, or use --consistency live");
-        await RequireNotWipedAsync(ct);
+        await RequireNotEmptiedAsync(ct);
         return await Volumes.LocateVolumeAsync(request.Volume!, ct)
             ?? throw new ResticException(
                 $"the volume is missing: see swarmnet volume ls{Namespaces.Flag(request.Access.Namespace)}");
@@ -145,17 +145,18 @@ internal sealed class ResticSession(
     {
         while (await _input.Reader.ReadAsync(ct) is { IsEnd: false } frame)
             await target.WriteAsync(frame.Data, ct);
-        await RequireNotWipedAsync(ct);
+        await RequireNotEmptiedAsync(ct);
     }
 
-    /// <summary>Fails if the volume was wiped: all its files were created after it last had data.</summary>
-    private async Task RequireNotWipedAsync(CancellationToken ct)
+    /// <summary>Detects data loss: the volume was emptied if all its files were created since it had data.</summary>
+    private async Task RequireNotEmptiedAsync(CancellationToken ct)
     {
         if (request.HadDataAt is not { } since || volumes is null)
             return;
         try
         {
-            // Files of at least this total size do not count as wiped. A dump's minimum size does not apply to files.
+            // In a file backup, MinDumpBytes is the total size from which new files no longer indicate data loss. In a
+            // database dump (BackUpStream), it is the dump's minimum size instead, which the leader checks.
             var limit = request is { Operation: not ResticOperation.BackUpStream, MinDumpBytes: > 0 }
                 ? request.MinDumpBytes
                 : long.MaxValue;

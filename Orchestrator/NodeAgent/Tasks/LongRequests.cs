@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 [MessagePackObject]
 public sealed record LongRequests
 {
-    /// <summary>Proxies close an interrupted service's streams after 5 s, so only requests remain by then.</summary>
+    /// <summary>In a planned outage, proxies close streams after 5 s, so only requests remain by this time.</summary>
     private static readonly TimeSpan Threshold = TimeSpan.FromSeconds(6);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -25,33 +25,33 @@ public sealed record LongRequests
     /// <returns>the step that enters or continues phase 2, or that begins phase 3; null to drain as usual</returns>
     internal static Step? Next(TaskRecord task, InspectResult.Present inspected, DateTimeOffset now)
     {
-        if (task.DrainingSince is not { } since)
+        if (task.DrainingSince is not { } drainStart) // phase 3 resets this time
             return null;
         if (task.Status.AwaitsLongRequest)
-            return AwaitRequests(task, inspected, since, now);
+            return ContinuePhase2(task, inspected, drainStart, now);
         // Phase 3 begins by waiting until all nodes know that the task has left load balancing again.
-        var hasRejoined = task.LongRequests is not null;
-        if (hasRejoined && now >= since && now < since + TaskStepper.PropagationDelay)
-            return new Step.Wait(since + TaskStepper.PropagationDelay);
-        var firstDrain = task.LongRequests?.Since ?? since;
-        var hasSlowRequest = !inspected.Requests.IsEmpty && now - since >= Threshold;
+        var isInPhase3 = task.LongRequests is not null;
+        if (isInPhase3 && now >= drainStart && now < drainStart + TaskStepper.PropagationDelay)
+            return new Step.Wait(drainStart + TaskStepper.PropagationDelay);
+        var phase1Start = task.LongRequests?.Since ?? drainStart;
+        var hasSlowRequest = !inspected.Requests.IsEmpty && now - drainStart >= Threshold;
         // Near the end of the grace period, rejoining and leaving again would take longer than waiting.
-        if (!hasSlowRequest || now + Threshold > firstDrain + task.StopGracePeriod)
+        if (!hasSlowRequest || now + Threshold > phase1Start + task.StopGracePeriod)
             return null;
-        var awaited = new LongRequests { Since = firstDrain, Peers = inspected.Requests };
-        return Report(task, isAwaiting: true, now) with { LongRequests = awaited };
+        var awaited = new LongRequests { Since = phase1Start, Peers = inspected.Requests };
+        return Report(task, isAwaiting: true, now) with { LongRequests = awaited }; // enters phase 2
     }
 
-    /// <summary>Phase 2: polls the slow requests' connections. A backward clock step also ends the phase.</summary>
-    private static Step AwaitRequests(
-        TaskRecord task, InspectResult.Present inspected, DateTimeOffset since, DateTimeOffset now)
+    /// <summary>Polls the slow requests' connections. A backward clock step also ends the phase.</summary>
+    private static Step ContinuePhase2(
+        TaskRecord task, InspectResult.Present inspected, DateTimeOffset drainStart, DateTimeOffset now)
     {
-        var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive;
-        if (now < since || now >= since + task.StopGracePeriod || haveRequestsEnded)
-            return Report(task, isAwaiting: false, now) with { DrainingSince = now };
+        var haveRequestsEnded = inspected.ProbedAt is not null && !inspected.IsActive; // a poll found no connection
+        if (now < drainStart || now >= drainStart + task.StopGracePeriod || haveRequestsEnded)
+            return Report(task, isAwaiting: false, now) with { DrainingSince = now }; // enters phase 3
         if (inspected.ProbedAt + PollInterval is { } nextPoll && nextPoll > now)
             return new Step.Wait(nextPoll) { IsWatching = true };
-        // Step.Drain only checks for open connections: here, those of the slow requests.
+        // Step.Drain only polls for connections: here, those of the slow requests. OnlyProxied overrides OnlyUnread.
         return new Step.Drain(inspected.Container, now, OnlyUnread: true)
         {
             OnlyProxied = true, WaitsForProxies = true, OnlyPeers = task.LongRequests?.Peers ?? [],

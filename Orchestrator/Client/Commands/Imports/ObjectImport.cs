@@ -6,23 +6,23 @@ using Orchestrator.Client.Commands.Secrets;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Imports node labels, networks, configs and secrets from a Docker swarm. Swarm's API never returns a secret's data,
-/// so it comes from a file or from a temporary "reader" service. All secrets are read before anything is created.
+/// Imports node labels, networks, configs and secrets from a Docker swarm (<c>Old</c>) into this cluster (<c>New</c>).
+/// Swarm's API never returns a secret's data, so the data comes from a local file or from a temporary service that
+/// mounts the secret. All secrets are read before anything is created.
 /// </summary>
 internal static class ObjectImport
 {
-    /// <param name="others">further findings, which also stop the import if they block or are not accepted</param>
     public static async Task RunAsync(
-        ImportRun import, ImportState state, ObjectPlan plan, IEnumerable<ImportFinding> others, CancellationToken ct)
+        ImportRun import, ImportState state, ObjectPlan plan, IEnumerable<ImportFinding> findings, CancellationToken ct)
     {
         var sources = new SecretSources(import);
         var secretData = sources.ReadFiles(state.Old);
         var missingByReadability = plan.Secrets.Where(secret => !secretData.ContainsKey(secret.Spec.Name!))
             .ToLookup(sources.CanRead);
-        await import.Old.RemoveSecretReadersAsync(ct); // "Old" is the Docker swarm, and "New" this cluster
-        import.RequireAccepted(
+        await import.Old.RemoveSecretReadersAsync(ct); // the temporary services of an earlier import
+        import.RequireAccepted( // throws on a blocking finding, or on a warning that --accept does not list
             [
-                .. others, .. plan.Findings,
+                .. findings, .. plan.Findings,
                 .. missingByReadability[false].Where(plan.IsUsed).Select(SecretSources.Missing),
                 .. await FindDifferingSecretsAsync(import, state, secretData, ct),
             ],
@@ -64,8 +64,8 @@ internal static class ObjectImport
         }
     }
 
-    /// <summary>Finds existing secrets whose data differs from their file. It sends an update with the file's data,
-    /// which changes nothing if the data is equal, and is rejected otherwise.</summary>
+    /// <summary>Finds existing secrets whose data differs from their local file. Each secret is updated with the file's
+    /// data, which changes nothing if the data is equal, and is rejected otherwise.</summary>
     private static async Task<List<ImportFinding>> FindDifferingSecretsAsync(
         ImportRun import, ImportState state, Dictionary<string, byte[]> files, CancellationToken ct)
     {

@@ -8,8 +8,9 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Decides which images of a Compose file get a private name, which other namespaces can neither run nor replace. In
-/// the namespace <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>.
+/// Decides which built images get a private name, which other namespaces can neither run nor replace. In the namespace
+/// <c>blue</c>, <c>shop/web:2</c> becomes <c>swarmnet-ns_blue_shop__web:2</c>. Built images are pushed to the cluster's
+/// nodes, not to a registry.
 /// </summary>
 internal static class BuildNames
 {
@@ -43,16 +44,16 @@ internal static class BuildNames
             var buildsPrivately = BuildsPrivately(caller, defaultNames.Contains(ImageName.NamesOf(image)[^1]));
             if (builtNow.Contains(image))
                 return buildsPrivately;
-            // An image that was pushed earlier may be another stack's build. It must not replace an image to be pulled.
+            // This deployment does not build the image, so the pushed one may be another stack's build. Use it only if
+            // the Compose file has a build section for the image, and the stack does not already run the original name.
             return (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
                 && plan.BuildableImages.Contains(image) && !IsDeployed(image);
         }
     }
 
-    /// <summary>A user with the deployer role always builds under a private name. An administrator, who has the
-    /// "create image" permission, does so only for default image names outside the default namespace. Scripts and other
-    /// stacks refer to an administrator's other builds by the names in the Compose file.</summary>
-    /// <param name="hasDefaultName">the image has the default name, <c>STACK_SERVICE:latest</c></param>
+    /// <summary>A deployer has only the "create built-image" permission, and always builds under a private name. An
+    /// administrator also has "create image", and does so only for the default name (<c>STACK_SERVICE:latest</c>)
+    /// outside the default namespace. Scripts and other stacks refer to the other builds by original name.</summary>
     private static bool BuildsPrivately(IdentityDto caller, bool hasDefaultName)
     {
         if (!caller.Permissions.Contains("create built-image"))

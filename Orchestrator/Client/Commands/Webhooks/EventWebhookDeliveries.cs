@@ -29,25 +29,25 @@ internal static class EventWebhookDeliveries
         () => NameSearch.WithHintAsync(cli, EventWebhookClient.Kind, cli.Arguments[0], cli.Api.ListDeliveriesAsync, ct),
         EventWebhookClient.ToJson, Write);
 
-    private static void Write(Invocation cli, IReadOnlyList<HookDeliveryDto> all)
+    private static void Write(Invocation cli, IReadOnlyList<HookDeliveryDto> deliveries)
     {
         var table = new TextTable();
         table.Add("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
-        foreach (var item in all)
-            table.Add(
-                item.Place, item.Event, item.Subject, StateOf(item, cli.Now),
-                item.Tries.ToString(CultureInfo.InvariantCulture), Ages.Ago(item.LastTry, cli.Now), ResponseOf(item));
+        foreach (var item in deliveries)
+        {
+            var (cursor, attempts) = (item.Place, item.Tries.ToString(CultureInfo.InvariantCulture));
+            var lastAttempt = Ages.Ago(item.LastTry, cli.Now);
+            table.Add(cursor, item.Event, item.Subject, StateOf(item, cli.Now), attempts, lastAttempt, ResultOf(item));
+        }
         table.WriteTo(cli.Out);
     }
 
-    private static string StateOf(HookDeliveryDto item, DateTimeOffset now) => item.NextTry is { } next
-        ? $"{item.State}, again in {Ages.Describe(next - now).ToLowerInvariant()}"
+    private static string StateOf(HookDeliveryDto item, DateTimeOffset now) => item.NextTry is { } retryAt
+        ? $"{item.State}, again in {Ages.Describe(retryAt - now).ToLowerInvariant()}"
         : item.State;
 
-    private static string ResponseOf(HookDeliveryDto item) => string.Join(": ", new[]
-    {
-        item.Status?.ToString(CultureInfo.InvariantCulture), item.Error,
-    }.OfType<string>());
+    private static string ResultOf(HookDeliveryDto item) =>
+        string.Join(": ", new[] { item.Status?.ToString(CultureInfo.InvariantCulture), item.Error }.OfType<string>());
 
     private static async Task<int> RedeliverAsync(Invocation cli, CancellationToken ct)
     {

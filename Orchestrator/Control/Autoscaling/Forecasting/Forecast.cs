@@ -15,7 +15,7 @@ public enum ForecastModel
 /// <param name="Error">the model's recent mean absolute error, in the metric's unit</param>
 /// <param name="NaiveError">the smallest error of a forecast without trend or pattern, over the same steps</param>
 /// <param name="Lead">the time that a new task needs to start</param>
-/// <param name="Next">the last step of the history, and then the forecast</param>
+/// <param name="Next">one value per time step: the first is measured, and the others are predicted</param>
 public sealed record Forecast(ForecastModel Model, double Error, double NaiveError, TimeSpan Lead, UsageSeries Next)
 {
     /// <summary>The best of several models is often slightly better than the naive forecast by chance.</summary>
@@ -31,19 +31,19 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
     /// <returns>null if the forecast does not cover that time</returns>
     public double? PeakAt(DateTimeOffset now)
     {
-        var from = (now + Margin - Next.Start) / Next.Step;
+        var from = (now + Margin - Next.Start) / Next.Step; // a fractional index into Next.Values
         var until = from + (Lead / Next.Step);
         if (from < 1 || until + 1 >= Next.Values.Length)
             return null;
-        var (values, last) = (Next.Values, (int)until);
+        var (values, endStep) = (Next.Values, (int)until);
         var peak = float.NaN;
-        for (var step = (int)from; step <= last; step++)
+        for (var step = (int)from; step <= endStep; step++)
             peak = float.MaxNumber(peak, values[step]);
-        // Each value is the mean over one step. If the load jumps from "before" to "after" during the last step, that
-        // step's mean shows when it jumps, as a fraction of the step. Count the jump if it falls within the window.
-        var (before, after) = (values[last - 1], values[last + 1]);
-        var riseOffset = (after - values[last]) / (after - before);
-        if (after > before && until - last >= riseOffset)
+        // Each value is the mean over one step, so it hides a jump within the step in which the window ends. Between
+        // the values 10 and 50, a mean of 20 implies a jump 75% into the step. Count it if the window lasts that long.
+        var (before, after) = (values[endStep - 1], values[endStep + 1]);
+        var fractionBeforeJump = (after - values[endStep]) / (after - before);
+        if (after > before && until - endStep >= fractionBeforeJump)
             peak = float.MaxNumber(peak, after);
         return float.IsFinite(peak) ? peak : null;
     }

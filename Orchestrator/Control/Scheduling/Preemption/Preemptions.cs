@@ -7,12 +7,12 @@ namespace Orchestrator.Control.Scheduling.Preemption;
 /// <param name="Victims">already marked as evicted</param>
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
-/// <summary>Priority preemption for one scheduler pass, as in kube-scheduler. The resources of stopping tasks count as
-/// free, so that no task is evicted needlessly. <see cref="ReserveCapacity"/> holds the freed capacity for one pending
-/// task until the pass ends. A <see cref="Candidate"/> is a node, an <see cref="PlacedTask"/> a task on it.</summary>
+/// <summary>Priority preemption for one scheduling cycle, as in kube-scheduler. A <see cref="Candidate"/> is a node.
+/// The resources of a stopping task count as free until its stop is overdue (see <c>StopsSoon</c>), so that no task is
+/// evicted needlessly. The freed capacity is reserved for one pending task until the cycle ends.</summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
-    /// <summary>Limits the reservations in one pass. The next pass handles the remaining tasks.</summary>
+    /// <summary>Limits the reservations in one cycle. The next cycle handles the remaining tasks.</summary>
     private const int MaxReservations = 64;
 
     private readonly List<Preempted> _preempted = [];
@@ -20,7 +20,6 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private readonly Dictionary<ServiceId, List<Candidate>> _reservedNodes = [];
     private int _reservationCount;
 
-    /// <summary>Decides whether tasks may stop now, like the Kubernetes eviction API.</summary>
     private DisruptionCheck DisruptionCheck => field ??= new(state, now);
 
     public IReadOnlyList<Preempted> Planned => _preempted;
@@ -61,11 +60,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>();
 
     /// <summary>Exempts these services' tasks on the node: a task of equal or higher priority needs them.</summary>
-    public void Protect(Candidate candidate, IEnumerable<ServiceId> services)
-    {
-        foreach (var service in services)
-            _protected.Add((candidate, service));
-    }
+    public void Protect(Candidate candidate, IEnumerable<ServiceId> services) =>
+        _protected.UnionWith(services.Select(service => (candidate, service)));
 
     /// <summary>Prefers a node where victims are already stopping for this task, then the cheapest plan within the
     /// disruption budgets. A budget is exceeded only as a last resort.</summary>
@@ -96,7 +92,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return FitsWith(allocated, group, candidate) ? new EvictionPlan(candidate, [], allocated) : null;
     }
 
-    /// <summary>The node's usage without its stopping tasks. With fair-share queues, a stopping task of another
+    /// <summary>The node's allocation without its stopping tasks. With fair-share queues, a stopping task of another
     /// namespace still counts unless it was preempted: its capacity belongs to its restart or update.</summary>
     public NodeAllocation AllocatedBeforeVictims(Preemptor preemptor, Candidate candidate) =>
         AllocatedWithoutStopping(candidate, stopping => !preemptor.AreQueuesEnabled
@@ -124,9 +120,9 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
         bool Fits(NodeAllocation allocated) => FitsWith(allocated, preemptor.Group, candidate);
 
-        EvictionPlan? PlanAmong(PlacedTask[] placedTasks) => VictimSearch.Find(placedTasks, allocatedBefore, Fits) is { } victims
+        EvictionPlan? PlanAmong(PlacedTask[] tasks) => VictimSearch.Find(tasks, allocatedBefore, Fits) is { } victims
             ? new EvictionPlan(
-                candidate, victims, victims.Aggregate(allocatedBefore, (allocated, victim) => victim.SubtractFrom(allocated)))
+                candidate, victims, victims.Aggregate(allocatedBefore, (rest, victim) => victim.SubtractFrom(rest)))
             : null;
     }
 
@@ -135,7 +131,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         if (placed.IsStopping || placed.PriorityLevel >= preemptor.Priority.Level
             || placed.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
             return false;
-        return !preemptor.Needed.Contains(placed.Task.ServiceId)
+        return !preemptor.Needed.Contains(placed.Task.ServiceId) // the preemptor must be colocated with these services
             && DisruptionCheck.ReasonToWait([placed.Task], StopCause.Preemption) is null
             && !_protected.Contains((candidate, placed.Task.ServiceId));
     }
@@ -143,7 +139,6 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private bool ExceedsBudget(ImmutableArray<PlacedTask> victims) =>
         DisruptionCheck.ExceedsBudget([.. victims.Select(victim => victim.Task)], StopCause.Preemption);
 
-    /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
     public static bool FitsWith(NodeAllocation allocated, TaskGroupContext group, Candidate candidate)
     {
         var actual = candidate.Allocated;
@@ -153,7 +148,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         return fits;
     }
 
-    /// <summary>Marks the plan's victims as evicted, and reserves their capacity for the task in this pass.</summary>
+    /// <summary>Marks the plan's victims as evicted, and reserves their capacity for the task in this cycle.</summary>
     public void Apply(Preemptor preemptor, EvictionPlan plan, ServiceTask task, string reason)
     {
         var node = plan.Candidate.Node;
@@ -185,17 +180,14 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     public void ReserveCapacity(Preemptor preemptor, Candidate candidate, NodeAllocation allocatedAfterStops)
     {
         preemptor.Group.Reserve(candidate, allocatedAfterStops);
-        table.ChangeLog.Add(candidate.Index);
+        table.ChangeLog.Add(candidate.Index); // makes the cached node rankings refresh this node
         if (preemptor.AreQueuesEnabled && !_reservedNodes.TryAdd(preemptor.Group.Request.Service, [candidate]))
             _reservedNodes[preemptor.Group.Request.Service].Add(candidate);
     }
 
     /// <summary>Repeats the service's earlier reservations, because fair-share queues schedule it in batches.</summary>
-    public void AddReservationsTo(TaskGroupContext group)
-    {
-        if (_reservedNodes.TryGetValue(group.Request.Service, out var nodes))
-            nodes.ForEach(group.AddReservation);
-    }
+    public void AddReservationsTo(TaskGroupContext group) =>
+        _reservedNodes.GetValueOrDefault(group.Request.Service)?.ForEach(group.AddReservation);
 
     private static string WaitingReason(EvictionPlan plan)
     {
@@ -212,7 +204,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 /// <summary>A plan to free capacity on one node. The best sorts first: the fewest victims, then the lowest victim
 /// priority, then the youngest victims.</summary>
 /// <param name="Victims">empty if waiting for the stopping tasks is enough</param>
-/// <param name="Remaining">the node's usage after the victims and the stopping tasks are gone</param>
+/// <param name="Remaining">the node's allocation after the victims and the stopping tasks are gone</param>
 internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<PlacedTask> Victims, NodeAllocation Remaining)
     : IComparable<EvictionPlan>
 {

@@ -3,7 +3,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The observed state of a task.</summary>
 [MessagePackObject]
 public sealed record TaskStatus
 {
@@ -41,7 +40,7 @@ public sealed record TaskStatus
         init => _rare = value == Notice ? _rare : _rare with { Notice = value };
     }
 
-    /// <summary>Null unless the service has a domain without a declared port, and the node has found ports.</summary>
+    /// <summary>The container ports found for an HTTP route that declares no port; null if there are none.</summary>
     [Key(7)] public DetectedPorts? Detected
     {
         get => _rare.Detected;
@@ -97,10 +96,10 @@ public sealed record TaskStatus
         init => _rare = value == StoredMinReady ? _rare : _rare with { MinReady = value };
     }
 
-    /// <summary>A volume did not get its uploaded files. <see cref="Notice"/> names it.</summary>
+    /// <summary>Files uploaded with the stack were not copied into a volume, which the notice names.</summary>
     [Key(16)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>The task's stop is waiting for a long request. The task can serve other requests meanwhile.</summary>
+    /// <summary>The task's shutdown waits for a slow HTTP request. It can serve other requests meanwhile.</summary>
     [Key(17)] public bool AwaitsLongRequest { get; init; }
 
     /// <summary>When the kernel killed a process for lack of memory. It outlasts a restart in place.</summary>
@@ -116,7 +115,8 @@ public sealed record TaskStatus
     public MinReadyKind MinReady =>
         StoredMinReady == MinReadyKind.None ? LegacyMessages.MinReadyOf(this) : StoredMinReady;
 
-    /// <summary>The task has run, but its node has not confirmed the end of its min-ready period.</summary>
+    /// <summary>The task has run, but its node has not confirmed the end of its min-ready period. Until then, the task
+    /// that it replaces keeps running as a fallback.</summary>
     public bool AwaitsMinReady => StoredMinReady == MinReadyKind.WithFallback;
 
     /// <summary>Unlike <see cref="State"/>, this goes back to Starting while the task restarts.</summary>

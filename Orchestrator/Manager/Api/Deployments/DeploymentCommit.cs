@@ -19,13 +19,13 @@ internal sealed class DeploymentCommit
     private readonly string _stack;
     private readonly List<string> _namespaces;
 
-    /// <param name="namespaces">the namespaces that contain the stack's objects, by their stored names</param>
+    /// <param name="namespaces">the namespaces of the stack's objects; the default one is the empty string</param>
     public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
     {
         ClusterFormat.Require(manager, Formats.Version05, "stored deployments");
         (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
-        DryRun = new DryRunCluster(manager, isSubmission: true);
-        foreach (var ns in _namespaces.Where(RecordsRevisionIn))
+        DryRun = new DryRunCluster(manager, isSubmission: true); // not a preview: its writes will be committed
+        foreach (var ns in _namespaces.Where(RecordsRevisionIn)) // earlier drift gets its own revision first
             DryRun.Apply(DeploymentLifecycle.SyncHistory(DryRun.ContextIn(ns), stack));
     }
 
@@ -34,7 +34,7 @@ internal sealed class DeploymentCommit
     /// <summary>The indexes of the writes that prune objects, which the leader performs after the rollout.</summary>
     public HashSet<int> Deferred { get; } = [];
 
-    /// <summary>The new stack revision numbers, by the stored name of the namespace.</summary>
+    /// <summary>The new stack revision numbers, by namespace.</summary>
     public Dictionary<string, ulong> Revisions { get; } = new(StringComparer.Ordinal);
 
     public List<string> Warnings { get; } = [];
@@ -42,20 +42,20 @@ internal sealed class DeploymentCommit
     public static ApiException TooManyConflicts(string stack) =>
         ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
 
-    /// <param name="search">the search that has ordered the writes and applied them to <see cref="DryRun"/></param>
+    /// <param name="order">has applied the writes to <see cref="DryRun"/>, in an order in which they succeed</param>
     /// <param name="services">the names of the services that must become ready, by namespace</param>
     /// <param name="revision">the fields that the new revisions of all namespaces share</param>
     /// <returns>false after a conflict with a concurrent change</returns>
     public async Task<bool> TryStoreAsync(
-        WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services,
+        WriteOrder order, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services,
         StackRevision revision, CancellationToken ct)
     {
-        var removals = await DeferRemovalsAsync(search, writes, services);
+        var removals = await DeferRemovalsAsync(order, writes, services);
         foreach (var ns in _namespaces)
         {
             var before = DryRun.Start.In(ns);
-            RequireNoOneShot(before);
-            // A route moves to another service only once that service is ready. Updates wait for running jobs.
+            RequireNoRunningJob(before);
+            // A route moves to another service only once that service is ready. Updates wait for running one-shot jobs.
             DryRun.Apply(RouteCutovers.Begin(before, DryRun.State.In(ns), _stack, [.. services[ns]]));
             DryRun.Apply(OneShots.WaitForRunning(before, DryRun.State.In(ns), _stack));
             AddWarnings(before, DryRun.State.In(ns));
@@ -67,23 +67,21 @@ internal sealed class DeploymentCommit
             || await _manager.TryProposeAsync(transaction, ct);
     }
 
-    /// <summary>Whether a stack revision is recorded. The stack of <c>swarmnet apply</c> has none.</summary>
-    /// <remarks>Nor is one recorded for a caller who cannot update services, because a new revision would supersede the
-    /// deployments of other users.</remarks>
+    /// <summary><c>swarmnet apply</c> records no stack revision. Neither does a caller who cannot update services,
+    /// because a new revision would supersede the deployments of other users.</summary>
     private bool RecordsRevisionIn(string ns) => _stack != StackLabels.Applied
         && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
-    /// <summary>Undoes the prune writes in the scratch state, so that old objects stay until the rollout ends. An
+    /// <summary>Undoes the prune writes in <see cref="DryRun"/>, so that old objects stay until the rollout ends. An
     /// object is still removed at once if its namespace has no rollout to wait for, or if it is a service whose data or
     /// host port another service takes over.</summary>
-    /// <returns>the deferred removals, by namespace</returns>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
-        WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
+        WriteOrder order, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
         var deferringNamespaces = _namespaces.Where(ns => RecordsRevisionIn(ns)
             && Pruning.MustWaitFor(DryRun.Start.In(ns), DryRun.State.In(ns), _stack, services[ns])).ToList();
         var removals = new List<(string Namespace, PlannedRemoval Removal)>();
-        foreach (var index in deferringNamespaces.Count == 0 ? [] : search.UndoPruning())
+        foreach (var index in deferringNamespaces.Count == 0 ? [] : order.UndoPruning())
         {
             var write = writes[index];
             var removed = deferringNamespaces.Contains(write.Namespace) ? write.RemovedFrom(DryRun.State) : null;
@@ -94,14 +92,14 @@ internal sealed class DeploymentCommit
                 Deferred.Add(index);
                 removals.Add((write.Namespace, new() { Table = Change.TableOf(removed), Key = removed.Key }));
             }
-            else if (!search.Rejections.ContainsKey(index))
-                await write.RunAsync(DryRun.Manager);
+            else if (!order.Rejections.ContainsKey(index))
+                await write.RunAsync(DryRun.Manager); // the write is not deferred, so redo it
         }
         return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }
 
-    /// <summary>Rejects the immediate removal of a service while a job, such as a migration, is running.</summary>
-    private void RequireNoOneShot(StateSnapshot before)
+    /// <summary>Rejects the immediate removal of a service while a one-shot job, such as a migration, runs.</summary>
+    private void RequireNoRunningJob(StateSnapshot before)
     {
         if (_stack == StackLabels.Applied
             || new StackObjects(before, _stack).Services.All(service => DryRun.State.Service(service.Id) is not null))
@@ -116,7 +114,7 @@ internal sealed class DeploymentCommit
     {
         var changed = new StackObjects(after, _stack).Services
             .Where(service => before.Service(service.Id)?.Revision != service.Revision).ToList();
-        Warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before)));
+        Warnings.AddRange(changed.SelectMany(service => BypassedRules.Of(service.Spec, before))); // HTTP access rules
         Warnings.AddRange(changed.Select(service => OneShots.AwaitedBy(after, service)).OfType<string>().Distinct()
             .Select(running => $"the update waits for {running}"));
     }

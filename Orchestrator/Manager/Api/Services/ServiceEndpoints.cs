@@ -35,16 +35,14 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var (state, now) = (manager.State, manager.Time.GetUtcNow());
         var withStatus = http.Flag("status");
         var defaults = http.Flag("insertDefaults");
-        IReadOnlyList<ServiceDto> list =
-        [
-            .. ServiceList.Find(state, http).Select(service =>
-            {
-                var dto = ServiceMapper.ToDto(state, service, defaults, now);
-                dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
-                return dto;
-            }),
-        ];
-        return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListServiceDto);
+        List<ServiceDto> list = [];
+        foreach (var service in ServiceList.Find(state, http))
+        {
+            var dto = ServiceMapper.ToDto(state, service, defaults, now);
+            dto.ServiceStatus = withStatus ? ServiceMapper.Status(state, service) : null;
+            list.Add(dto);
+        }
+        return Respond.JsonAsync<IReadOnlyList<ServiceDto>>(http, list, WireJson.Default.IReadOnlyListServiceDto);
     }
 
     private Task InspectAsync(HttpContext http)
@@ -62,19 +60,15 @@ internal sealed class ServiceEndpoints(ApiContext context)
         var spec = ServiceSpecMapper.FromDto(await RequestBody.ReadAsync(http, WireJson.Default.ServiceSpecDto));
         var before = manager.State;
         var references = new StackReferences(manager, stored: null);
-        spec = references.Resolve(spec);
-        var (id, warnings) = await ServiceWrites.CreateAsync(
+        spec = references.Resolve(spec); // within a stack, a reference to NAME may mean STACK_NAME
+        var (id, writeWarnings) = await ServiceWrites.CreateAsync(
             manager, spec, RegistryHeader.Text(http) ?? "", http.RequestAborted);
-        warnings = [.. warnings, .. references.Warnings];
-        warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, id, previous: null)];
-        var userAgent = http.Request.Headers.UserAgent;
-        warnings = [.. warnings, .. UnpinnedPaths.WarningsAfterWrite(manager.State, id, userAgent)];
-        await Respond.JsonAsync(http, StatusCodes.Status201Created,
-            new ServiceCreateResponseDto
-            {
-                Id = id.Value, Warnings = PluginAdmission.Join(SpecWarnings.Of(spec, before), warnings),
-            },
-            WireJson.Default.ServiceCreateResponseDto);
+        var imageWarnings = await ImageVolumeWarnings.FindAsync(context, http, id, previous: null);
+        var bindMountWarnings = UnpinnedPaths.WarningsAfterWrite(manager.State, id, http.Request.Headers.UserAgent);
+        string[] warnings = [.. writeWarnings, .. references.Warnings, .. imageWarnings, .. bindMountWarnings];
+        var allWarnings = PluginAdmission.Join(SpecWarnings.Of(spec, before), warnings); // null if there are none
+        var dto = new ServiceCreateResponseDto { Id = id.Value, Warnings = allWarnings };
+        await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.ServiceCreateResponseDto);
     }
 
     private async Task UpdateAsync(HttpContext http)
@@ -104,11 +98,12 @@ internal sealed class ServiceEndpoints(ApiContext context)
         AutoscaleRequests.KeepReplicaCount(body, before, stored);
         var references = new StackReferences(manager, stored.Spec);
         var spec = references.Resolve(ServiceSpecMapper.FromDto(body));
+        var isDeployment = http.Flag("deploy"); // a deployment resumes a paused rollout, and never promotes a canary
         var warnings = new List<string>(await ServiceWrites.UpdateAsync(
-            manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, http.Flag("deploy")));
+            manager, target, spec, RegistryAuth(http, omitsPod), http.RequestAborted, isDeployment));
         warnings.AddRange(RunningPodWarnings.Of(manager.State, stored));
         warnings.AddRange(references.Warnings);
-        if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
+        if (isDeployment || UserAgents.IsDocker(manager.UserAgent)) // a whole new spec may affect maintenance pages
             warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
         warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
         warnings.AddRange(UnpinnedPaths.WarningsAfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
@@ -119,7 +114,8 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var target = http.RouteText("id");
-        // Removal by name checks for dependents in the stack. By full ID, as clients remove a stack, it does not.
+        // Removal by full ID is taken for "stack rm", and skips the check for dependents in the same stack. A client
+        // that removes only this service sets "single" to get that check.
         if (http.Flag("single"))
             target = Lookups.Service(manager.State, target).Spec.Name;
         Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, target, http.RequestAborted));
@@ -127,14 +123,14 @@ internal sealed class ServiceEndpoints(ApiContext context)
     }
 
     /// <summary>Selects the request's registry credentials, or the stored ones if it has no header.</summary>
-    /// <param name="omitsPod">the request omits sidecars and init containers, so they keep their credentials</param>
     private static Func<Service, string> RegistryAuth(HttpContext http, bool omitsPod)
     {
-        if (RegistryHeader.Text(http) is { } header)
-            return service => header.Length == 0 && omitsPod
-                ? RegistryCredentials.HeaderForAny(
-                    service.Spec.Template.PodContainers().Select(one => one.Container.Image), service.RegistryAuth)
-                : header;
+        var header = RegistryHeader.Text(http);
+        if (header is "" && omitsPod) // the omitted sidecars and init containers keep their credentials
+            return service => RegistryCredentials.HeaderForAny(
+                service.Spec.Template.PodContainers().Select(one => one.Container.Image), service.RegistryAuth);
+        if (header is not null)
+            return _ => header;
         return http.Argument("registryAuthFrom") == "previous-spec"
             ? service => service.PreviousRegistryAuth
             : service => service.RegistryAuth;

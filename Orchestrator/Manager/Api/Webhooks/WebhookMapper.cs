@@ -4,12 +4,11 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Maps event webhooks (<see cref="EventWebhook"/>) and deploy webhooks (<see cref="DeployWebhook"/>) to DTOs.</summary>
+/// <summary>Maps event webhooks (<c>HookDto</c>) and deploy webhooks (<c>ServiceHookDto</c>) to their DTOs.</summary>
 internal static class WebhookMapper
 {
     private const string SlackPayload = "slack";
 
-    /// <summary>A new webhook receives only future events.</summary>
     public static EventWebhook FromDto(HookSpecDto dto, HookId id, StateSnapshot state) => new()
     {
         Id = id,
@@ -19,18 +18,18 @@ internal static class WebhookMapper
         Filters = Wire.Strings(dto.Filters),
         Secret = dto.Secret ?? "",
         AllowsLocal = dto.AllowLocal ?? false,
-        Progress = new WebhookProgress { Cursor = EventCursor.After(state.Index) },
+        Progress = new WebhookProgress { Cursor = EventCursor.After(state.Index) }, // it receives only future events
         Target = TargetOf(dto),
         Heartbeat = dto.Heartbeat is { } interval ? TimeSpan.FromTicks(interval / TimeSpan.NanosecondsPerTick) : null,
         Nats = dto.Nats is { } nats ? FromDto(nats) : TargetOf(dto) == WebhookTarget.Nats ? new NatsSettings() : null,
     };
 
-    /// <exception cref="ApiException">the payload is unknown, or does not suit the URL</exception>
     public static WebhookTarget TargetOf(HookSpecDto dto)
     {
         var target = dto.Url switch
         {
-            { } url when url.StartsWith(EventWebhook.PluginScheme, StringComparison.OrdinalIgnoreCase) => WebhookTarget.Plugin,
+            { } url when url.StartsWith(EventWebhook.PluginScheme, StringComparison.OrdinalIgnoreCase) =>
+                WebhookTarget.Plugin,
             { } url when NatsValidator.HasScheme(url) => WebhookTarget.Nats,
             _ => WebhookTarget.Http,
         };
@@ -62,7 +61,7 @@ internal static class WebhookMapper
             Nats = webhook.Nats is { } nats ? ToDto(nats) : null,
             Heartbeat = webhook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
         },
-        Done = Text(webhook.Progress.Cursor),
+        Done = FormatCursor(webhook.Progress.Cursor), // the cursor up to which events are processed
         Problem = Pending(webhook.Progress).MaxBy(delivery => delivery.LastAttempt) is { } last ? ErrorOf(last) : null,
     };
 
@@ -104,19 +103,20 @@ internal static class WebhookMapper
     private static string ErrorOf(WebhookDelivery delivery) =>
         delivery.Status == 0 ? delivery.Error : $"{delivery.Error} ({delivery.Status})";
 
+    /// <summary>The failed delivery at the head of the queue, followed by those set aside for a later retry.</summary>
     private static ImmutableArray<WebhookDelivery> Pending(WebhookProgress progress) =>
-        progress.Blocking is { } stuck ? [stuck, .. progress.Deferred] : progress.Deferred;
+        progress.Blocking is { } head ? [head, .. progress.Deferred] : progress.Deferred;
 
     private static HookDeliveryDto ToDto(WebhookDelivery delivery) => new()
     {
-        Place = Text(delivery.Cursor),
+        Place = FormatCursor(delivery.Cursor),
         Event = delivery.Event,
         Subject = delivery.Name.Length > 0 ? delivery.Name : delivery.Subject,
         State = delivery.Outcome switch
         {
             WebhookOutcome.Waiting => "waiting",
             WebhookOutcome.Delivered => "delivered",
-            WebhookOutcome.GivenUp => "given up",
+            WebhookOutcome.GivenUp => "given up", // failed permanently
         },
         Tries = delivery.Attempts,
         LastTry = delivery.LastAttempt,
@@ -126,6 +126,6 @@ internal static class WebhookMapper
     };
 
     /// <summary>A cursor after all events of a Raft entry is written as just the entry's index.</summary>
-    private static string Text(EventCursor cursor) =>
+    private static string FormatCursor(EventCursor cursor) =>
         cursor == EventCursor.After(cursor.Index) ? $"{cursor.Index}" : $"{cursor}";
 }

@@ -26,8 +26,8 @@ internal sealed class VolumeMoveLoop(
     private static readonly TableSet WatchedTables = new(Table.VolumeMoves, Table.Nodes, Table.Volumes, Table.Services);
 
     private readonly Dictionary<string, TransferRelay> _transfers = new(StringComparer.Ordinal);
-    private readonly Signal _stepEnded = new(clock);
-    private Task _nextStepEnd = Task.CompletedTask;
+    private readonly Signal _transferProgressed = new(clock);
+    private Task _nextTransferProgress = Task.CompletedTask;
 
     public required ILogger Logger { private get; init; }
 
@@ -48,19 +48,20 @@ internal sealed class VolumeMoveLoop(
 
     private async Task<Requeue> ReconcileAsync(CancellationToken ct)
     {
-        if (_nextStepEnd.IsCompleted)
-            _nextStepEnd = _stepEnded.WaitAsync(ct);
+        if (_nextTransferProgress.IsCompleted)
+            _nextTransferProgress = _transferProgressed.WaitAsync(ct);
         var hasActed = await AdvanceMovesAsync(ct);
         var moves = MoveRecords.AllIn(store.Current).ToList();
         if (hasActed || moves.Exists(move => move.Phase is VolumeMovePhase.Stopping or VolumeMovePhase.Starting))
-            return new(DowntimeInterval, OnCompletion: [_nextStepEnd]);
+            return new(DowntimeInterval, OnCompletion: [_nextTransferProgress]);
         if (moves.Exists(move => !move.IsFinished) || HasWaitingDrain(store.Current))
-            return new(IdleInterval, OnCompletion: [_nextStepEnd]);
+            return new(IdleInterval, OnCompletion: [_nextTransferProgress]);
         return new(moves.Count > 0 ? ExpiryInterval : null, WatchedTables.IsAffectedBy);
     }
 
     /// <summary>A drain's wait for a target node can time out without a state change, so it needs polling.</summary>
-    private static bool HasWaitingDrain(StateSnapshot state) => state.Format >= Formats.Pods
+    private static bool HasWaitingDrain(StateSnapshot state) =>
+        state.Format >= Formats.Pods // the storage format that added pods also added volume moves
         && state.VolumesByNode.Keys.Any(
             id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
 
@@ -122,18 +123,15 @@ internal sealed class VolumeMoveLoop(
         {
             Move = move.Id, Volumes = [.. sources.Select(VolumeReference.To)],
         };
+        var services = new MoveGroup(state, sources, clock.GetUtcNow()).Services;
         var receiveRequest = sendRequest with
         {
             IsReceiver = true,
             Volumes = [.. MoveRecords.CopiesOn(state, move, move.Target).Select(VolumeReference.To)],
-            Images =
-            [
-                .. new MoveGroup(state, sources, clock.GetUtcNow()).Services
-                    .SelectMany(service => ImagesToPrefetch(state, service)).Distinct(),
-            ],
+            Images = [.. services.SelectMany(service => ImagesToPrefetch(state, service)).Distinct()],
         };
         return new(
             streams, new(move.Source, move.SourceName, sendRequest),
-            new(move.Target!.Value, move.TargetName, receiveRequest), clock, _stepEnded.Set);
+            new(move.Target!.Value, move.TargetName, receiveRequest), clock, _transferProgressed.Set);
     }
 }

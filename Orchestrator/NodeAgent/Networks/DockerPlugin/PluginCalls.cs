@@ -9,12 +9,12 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// Implements Docker's remote network driver API. Here "engine" means dockerd, and "daemon" means the swarmnet daemon.
-/// The driver keeps no state. An <see cref="Attachment"/> holds a container's addresses on one network: the daemon
-/// passes it in the endpoint options, and it is then stored in the alias of the container's interface.
+/// Implements Docker's remote network driver API in a helper process. Here "engine" means dockerd, and "daemon" the
+/// swarmnet daemon. The driver keeps no state. An <see cref="Attachment"/> holds a container's addresses on a network:
+/// the daemon passes it in the endpoint options, and it is then stored in the alias of the container's interface.
 /// </summary>
 internal sealed class PluginCalls(
-    Connector connector, HelperFile<DnsTable> dnsTable, AttachSocketClient daemon, ContainerResolvers resolvers,
+    Connector vethPairs, HelperFile<DnsTable> dnsTable, AttachSocketClient daemon, ContainerResolvers dnsRedirects,
     HelperLog log)
 {
     /// <summary>The daemon retries a container start when the engine's error contains this prefix.</summary>
@@ -65,11 +65,11 @@ internal sealed class PluginCalls(
             case "/NetworkDriver.CreateEndpoint":
                 return await CreateEndpointAsync(Body(request), ct);
             case "/NetworkDriver.Join":
-                return await JoinAsync(Body(request), ct);
+                return await JoinSandboxAsync(Body(request), ct);
             case "/NetworkDriver.DeleteEndpoint":
                 var endpoint = EndpointIdOf(Body(request));
-                await resolvers.LeaveAsync(endpoint, ct);
-                await connector.LeaveAsync(endpoint, ct);
+                await dnsRedirects.LeaveAsync(endpoint, ct);
+                await vethPairs.LeaveAsync(endpoint, ct);
                 daemon.Leave(endpoint);
                 return [];
             case "/NetworkDriver.EndpointOperInfo":
@@ -93,11 +93,11 @@ internal sealed class PluginCalls(
             && Text(options, LabelNames.AttachOption).Length > 0;
         var attachment = isTask
             ? ParseTaskAttachment(Text(options, LabelNames.AttachOption))
-            : await daemon.JoinAsync(endpoint, Text(call, "NetworkID"), ct);
+            : await daemon.JoinAsync(endpoint, Text(call, "NetworkID"), ct); // gets a standalone container's addresses
         string mac;
         try
         {
-            mac = await connector.JoinAsync(endpoint, attachment, chosen, ct);
+            mac = await vethPairs.JoinAsync(endpoint, attachment, chosen, ct); // creates the interface
         }
         catch (NetworkException) when (!isTask)
         {
@@ -120,21 +120,23 @@ internal sealed class PluginCalls(
     {
         var attachment = Attachment.Parse(text)
             ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
-        if (!dnsTable.Current.Askers.ContainsKey(attachment.Address.ToString())) // the addresses of known DNS clients
+        var networksByActiveAddress = dnsTable.Current.Askers;
+        if (!networksByActiveAddress.ContainsKey(attachment.Address.ToString()))
             throw new PluginException(
                 $"the address {attachment.Address} no longer belongs to this container: its task has ended; swarmnet "
                 + "starts a new task if the service needs one");
         return attachment;
     }
 
-    private async Task<JsonObject> JoinAsync(JsonElement call, CancellationToken ct)
+    private async Task<JsonObject> JoinSandboxAsync(JsonElement call, CancellationToken ct)
     {
         var endpoint = EndpointIdOf(call);
-        if (await connector.FindAsync(endpoint, ct) is not { } attachment)
+        if (await vethPairs.FindAsync(endpoint, ct) is not { } attachment)
             throw new NetworkException($"the container's interface {VethPair.OuterName(endpoint)} no longer exists");
-        var origin = DnsOrigin.Of(dnsTable.Current, attachment.Address, _ => null);
+        var dnsEntry = DnsOrigin.Of(dnsTable.Current, attachment.Address, namespaceOf: _ => null);
+        var isStandaloneContainer = dnsEntry.Client is { IsGuest: true };
         if (attachment.HasDefaultRoute && Text(call, "SandboxKey") is { Length: > 0 } sandbox)
-            await resolvers.JoinAsync(endpoint, sandbox, attachment, origin.Client, ct);
+            await dnsRedirects.JoinAsync(endpoint, sandbox, attachment, dnsEntry.Client, ct);
 
         var response = new JsonObject
         {
@@ -144,8 +146,8 @@ internal sealed class PluginCalls(
 
         // The engine publishes ports only through the network that has the default route. If this driver returns no
         // gateway, the engine uses the container's bridge network, or adds docker_gwbridge as in Swarm mode.
-        if (origin.Client is { IsGuest: true }) // a standalone container
-            response["DisableGatewayService"] = origin.IsInternal;
+        if (isStandaloneContainer)
+            response["DisableGatewayService"] = dnsEntry.IsInternal;
         else if (!attachment.HasDefaultRoute)
             response["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
         else
@@ -178,11 +180,7 @@ internal sealed class PluginCalls(
         return route;
     }
 
-    private static JsonElement Body(PluginRequest request)
-    {
-        using var document = JsonDocument.Parse(request.Body);
-        return document.RootElement.Clone();
-    }
+    private static JsonElement Body(PluginRequest request) => JsonElement.Parse(request.Body.Span);
 
     private static string EndpointIdOf(JsonElement call)
     {

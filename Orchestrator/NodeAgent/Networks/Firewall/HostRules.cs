@@ -7,21 +7,9 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
 /// The host's nftables rules: they send published ports through the interface <c>sn0</c> to the router (the network
-/// namespace for overlay traffic), and keep the client's address. One transaction replaces all rules but keeps the
-/// hooks, so no packet sees a partial set.
+/// namespace for overlay traffic), and keep the client's address. One transaction flushes and refills the chains
+/// without deleting them, so no packet sees a partial rule set.
 /// </summary>
-/// <remarks>
-/// <para><c>arrive</c> (prerouting) and <c>own</c> (output) jump to <c>up</c>, the DNAT; <c>leave</c> is the SNAT.
-/// The sets with the ports are described at <see cref="Render"/>.</para>
-/// <para><c>late</c> drops invalid (late or out-of-window) packets: they skip NAT (see <see cref="RouterRules"/>), so
-/// the host would send a reset. It also drops external packets to a loopback address, which NAT (Docker's too) would
-/// translate before the kernel checks it. <c>onward</c> (forward) drops connections to the router itself.</para>
-/// <para><c>alias</c> moves the destination into Docker's default subnet just before iptables' <c>FORWARD</c> chain,
-/// and <c>unalias</c> restores it just after; routing and conntrack never see this. Firewalls such as ufw-docker
-/// recognize traffic to containers by its private destination, and the router's addresses are not private.</para>
-/// <para><c>frames</c> drops packets with the routers' own VXLAN header, whatever the port: a task could use them to
-/// enter any cluster network.</para>
-/// </remarks>
 internal static class HostRules
 {
     internal const string Table = "inet swarmnet";
@@ -35,6 +23,23 @@ internal static class HostRules
 
         """;
 
+    // Sets and maps. The suffix 4 or 6 is the IP version.
+    //   ports        Ports that are published on every host address.
+    //   except       Host addresses to skip for those ports, because a host program already uses the port there.
+    //   single, at   Ports that are published on one address, and the map to their DNAT targets.
+    // Chains, in order. None is nested in another, despite the indentation.
+    //   late         Drops external packets to a loopback address, which NAT (Docker's too) would translate before
+    //                the kernel checks it. Drops invalid (late or out-of-window) packets: they skip NAT, so the host
+    //                would send a reset. See RouterRules.
+    //   arrive, own  Send incoming and locally generated packets for a host address to "up", the DNAT to the router.
+    //   alias        Moves the destination into Docker's default subnet just before iptables' FORWARD chain, because
+    //                firewalls such as ufw-docker recognize containers by a private address, which the router lacks.
+    //   unalias      Restores the destination just after that chain, so routing and conntrack never see the alias.
+    //                The two /25 halves map back to the default and the fallback UplinkRange.
+    //   frames       Drops packets with the routers' own VXLAN header, whatever the port: a task could use them to
+    //                enter any cluster network. "inward" (input) and "onward" (forward) send UDP packets here.
+    //   onward       Also drops connections to the router itself, and packets that spoof the trusted SNAT address.
+    //   leave        The SNAT of packets from the router, and of the host's own packets to the router.
     private static string Chains(UplinkRange range4, UplinkRange range6) => $$"""
         table inet swarmnet {
           set ports { type inet_proto . inet_service; }
@@ -100,10 +105,11 @@ internal static class HostRules
     private static string RouterSubnets(bool isIpv6) =>
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.Block));
 
-    private static string TrustedSources(bool isIpv6) =>
-        string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSnatAddress));
+    private static string TrustedSources(bool isIpv6) => string.Join(
+        ", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSnatAddress));
 
-    /// <summary>Rules to append to <see cref="Render"/>. See <see cref="UplinkRange.TrustedSnatAddress"/>.</summary>
+    /// <summary>Rules to append to <see cref="Render"/>. They rewrite the source of trusted proxies' connections to the
+    /// trusted SNAT address, by which the gateway recognizes them.</summary>
     /// <param name="ports">the gateway's ports</param>
     internal static string RenderTrustedProxyRules(
         ProxySettings? gateway, ImmutableArray<uint> ports, UplinkRange range4, UplinkRange range6)
@@ -119,13 +125,10 @@ internal static class HostRules
                 + $"snat {ip} to {range.TrustedSnatAddress}\n");
     }
 
-    /// <param name="onAllAddresses">ports published on every host address: the set <c>ports</c></param>
-    /// <param name="single">ports published on one address: <c>single4/6</c>, with DNAT targets in <c>at4/6</c></param>
-    /// <param name="usedByHost">addresses at which a host program already uses the port: <c>except4/6</c></param>
     /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
     internal static string Render(
-        IEnumerable<LocalPortKey> onAllAddresses, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> usedByHost,
-        UplinkRange range4, UplinkRange range6, bool hasNamespaces)
+        IEnumerable<LocalPortKey> onAllAddresses, IEnumerable<LocalPort> onOneAddress,
+        IEnumerable<LocalPortKey> usedByHost, UplinkRange range4, UplinkRange range6, bool hasNamespaces)
     {
         var text = new StringBuilder("add table inet swarmnet\nflush table inet swarmnet\n");
         text.Append(Chains(range4, range6));
@@ -134,7 +137,7 @@ internal static class HostRules
         foreach (var set in Sets)
             text.Append($"flush {set.Replace(" ", " inet swarmnet ")}\n");
         Add("ports", onAllAddresses.Select(port => $"{ProtocolName.Of(port.Protocol)} . {port.Number}"));
-        foreach (var ports in single.ToLookup(port => port.RouterIp4 is not null))
+        foreach (var ports in onOneAddress.ToLookup(port => port.RouterIp4 is not null))
         {
             var family = ports.Key ? 4 : 6;
             Add($"at{family}", ports.Select(port => $"{KeyOf(port.Key)} : {RouterAddress(port)}"));
