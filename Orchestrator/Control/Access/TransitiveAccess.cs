@@ -25,8 +25,8 @@ public static class TransitiveAccess
             yield return new(
                 HostPermissions.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
-        // A volume with driver options counts as host access. A task with the NoHostVolumes restriction needs no
-        // permission, because the agent denies it such volumes. Requiring one would keep its author from fixing it.
+        // A volume with driver options counts as host access, unless the NoHostVolumes restriction makes the agent deny
+        // such volumes. To require the permission in that case would only prevent the user from fixing the service.
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var volumeMounts = VolumeMounts.Of(state, task);
@@ -62,7 +62,7 @@ public static class TransitiveAccess
     /// <summary>The services that share this service's network or volumes, or are waiting to share them.</summary>
     public static IEnumerable<Service> DependentServicesOf(StateSnapshot state, Service service)
     {
-        // Claims is a reverse index: from a shared service's name or ID to the services and revisions that use it.
+        // The index maps a shared service's name or ID to its users. Each value is a revision's key or a service's ID.
         var candidates = state.IndexEntries.StartingWith(IndexKey.OnSharedService(service.Namespace, service.Spec.Name))
             .Concat(state.IndexEntries.StartingWith(IndexKey.OnSharedService(service.Namespace, service.Key)))
             .Select(entry => state.Revisions.GetValueOrDefault(entry.Value)?.ServiceId ?? new ServiceId(entry.Value));

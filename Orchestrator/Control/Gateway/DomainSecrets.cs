@@ -3,15 +3,18 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Finds the secrets that a service's domain options name. They always use the latest version. Pure.</summary>
+/// <summary>Finds the secrets and configs that the gateway needs for a service's ingress routes (the <c>--domain</c>
+/// options). The options refer to them by name, which always means the latest version. Pure.</summary>
 public static class DomainSecrets
 {
     /// <summary>Includes the configs with error and maintenance pages.</summary>
-    public static IEnumerable<SecretOrConfig> Of(StateSnapshot state, ServiceSpec spec) => GatewayOptions.Domains.IsSet(spec)
-        ? GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name)).OfType<SecretOrConfig>()
-            .Concat(DomainPages.Of(state, spec))
-        : [];
+    public static IEnumerable<SecretOrConfig> Of(StateSnapshot state, ServiceSpec spec) =>
+        GatewayOptions.Domains.IsSet(spec)
+            ? GatewayOptions.SecretsOf(spec).Select(name => state.In(spec.Namespace).SecretNamed(name))
+                .OfType<SecretOrConfig>().Concat(DomainPages.Of(state, spec))
+            : [];
 
+    /// <summary>Looks up the services that use the secret or config, by a key prefix in the store's index.</summary>
     public static IEnumerable<Service> UsersOf(StateSnapshot state, SecretOrConfig file) => file switch
     {
         { IsReplaced: true } => [],
@@ -23,9 +26,9 @@ public static class DomainSecrets
     public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec, ServiceSpec? old = null) =>
         GatewayOptions.PasswordFilesOf(spec.Labels)
             .Where(name => !GatewayOptions.PasswordFilesOf(old?.Labels ?? StringMap.Empty).Contains(name))
-            .Select(name => FileProblem(state, spec, name)).FirstOrDefault(problem => problem is not null);
+            .Select(name => HtpasswdProblem(state, spec, name)).FirstOrDefault(problem => problem is not null);
 
-    private static string? FileProblem(StateSnapshot state, ServiceSpec spec, string name)
+    private static string? HtpasswdProblem(StateSnapshot state, ServiceSpec spec, string name)
     {
         if (state.In(spec.Namespace).SecretNamed(name) is not { } secret)
             // Do not echo a value with a colon: it may be a user and password that were given instead of a name.

@@ -7,12 +7,13 @@ namespace Orchestrator.Control.Gateway;
 
 /// <summary>
 /// Moves an HTTP route between services of a stack without downtime. A route's name is its host and path, and its owner
-/// is the service whose spec has it. A deployment changes the owner at once, but the cutover of the traffic waits until
-/// the new owner is ready. Until then, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and the
-/// old owner still serves it from <see cref="Service.FormerRoutes"/>. Pure.
+/// is the service whose spec has it. Pure. The steps are:
+/// 1. <see cref="Begin"/>: a deployment marks the route as pending for its new owner, and as former for its old owner.
+/// 2. <see cref="EffectiveSpec"/>: the gateway keeps sending the route's requests to the old owner.
+/// 3. <see cref="Decide"/>: once the new owner is ready, both marks are cleared, which cuts the traffic over.
 /// </summary>
-/// <remarks>A route covers a more specific one if it matches the same requests by a shorter path or a wildcard host, as
-/// <c>example.com</c> covers <c>example.com/api</c>. The covering route gets the requests until the cutover.</remarks>
+/// <remarks>A new route also waits if it takes requests from another service's shorter path or wildcard host, as
+/// <c>example.com/api</c> does from <c>example.com</c>. The broader route is said to cover the new one.</remarks>
 public static class RouteCutovers
 {
     /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
@@ -23,7 +24,6 @@ public static class RouteCutovers
         return Revisions.AddNext(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
 
-    /// <summary>Marks each route that a deployment moves: pending for the new owner, former for the old one.</summary>
     /// <param name="before">the state of the stack's namespace before the deployment</param>
     /// <param name="after">that state with the deployment's changes applied</param>
     /// <param name="requested">the names of the services that the deployment describes</param>
@@ -33,35 +33,35 @@ public static class RouteCutovers
         var services = new StackObjects(after, stack).Services.ToList();
         var stackRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
         // Compare with what is served now, not with the old specs: an earlier cutover may be unfinished.
-        var served = services.Select(service => before.Service(service.Id)).OfType<Service>()
+        var asServed = services.Select(service => before.Service(service.Id)).OfType<Service>()
             .ToDictionary(old => old.Id, old => old with { Spec = EffectiveSpec(before, old) });
-        var servedBy = ServicesByRoute(served.Values);
-        var pending = services.ToDictionary(service => service.Id, service => GatewayOptions.RoutesOf(service.Spec)
-            .Where(route => IsServedByOther(before, after, servedBy, route, service.Id)).ToList());
-        var covered = CoveredRoutes(pending.Values.SelectMany(routes => routes), servedBy);
+        var servedBy = ServicesByRoute(asServed.Values);
+        var pendingByOwner = services.ToDictionary(owner => owner.Id, owner => GatewayOptions.RoutesOf(owner.Spec)
+            .Where(route => NeedsCutover(before, after, servedBy, route, owner.Id)).ToList());
+        var coveredByService = CoveredRoutes(pendingByOwner.Values.SelectMany(routes => routes), servedBy);
         foreach (var service in services)
         {
-            var names = pending[service.Id].Select(GatewayOptions.NameOf).ToImmutableArray();
+            var pending = pendingByOwner[service.Id].Select(GatewayOptions.NameOf).ToImmutableArray();
             var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
-            var former = served.TryGetValue(service.Id, out var old)
-                ? RoutesToKeep(before, old, service.Spec, stackRoutes, [.. covered[service.Id]], isPruned)
+            var former = asServed.TryGetValue(service.Id, out var old)
+                ? FormerRoutesOf(before, old, service.Spec, stackRoutes, [.. coveredByService[service.Id]], isPruned)
                 : null;
-            if (!names.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
-                yield return Change.Update(service with { PendingRoutes = names, FormerRoutes = former });
+            if (!pending.SequenceEqual(service.PendingRoutes) || former is not null || service.FormerRoutes is not null)
+                yield return Change.Update(service with { PendingRoutes = pending, FormerRoutes = former });
         }
     }
 
     /// <summary>The routes that the old owner serves until the cutover: those that move within the stack, or all of its
     /// removed routes if the service is pruned.</summary>
     /// <returns>null if the service keeps no route and covers no pending route</returns>
-    private static FormerRoutes? RoutesToKeep(StateSnapshot before, Service old, ServiceSpec next,
+    private static FormerRoutes? FormerRoutesOf(StateSnapshot before, Service old, ServiceSpec next,
         HashSet<string> stackRoutes, ImmutableArray<string> covered, bool isPruned)
     {
         var removed = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(next), GatewayOptions.NameOf);
         var kept = removed.Where(route => isPruned || stackRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
         if (kept.Count == 0 && covered.IsEmpty)
             return null;
-        // Port 0 means that nodes detect the port. They stop if the new spec does not need that, so store the port now.
+        // A route with port 0 uses an inferred port. If the new spec has no such route, inference ends: store the port.
         var port = TargetPorts.IsNeeded(next) ? 0 : InferredPortOf(before, old);
         return new FormerRoutes
         {
@@ -83,26 +83,27 @@ public static class RouteCutovers
         from server in servedBy[covering]
         select (server, route)).ToLookup(pair => pair.server, pair => GatewayOptions.NameOf(pair.route));
 
-    /// <summary>Whether another service gets the route's requests now, by the same or a covering route.</summary>
+    /// <summary>Whether another service gets the route's requests now, and can keep them until the cutover.</summary>
     /// <param name="servedBy">by route name: the stack's services that serve it before the deployment</param>
-    private static bool IsServedByOther(
+    private static bool NeedsCutover(
         StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servedBy, HttpRoute route,
-        ServiceId owner)
+        ServiceId newOwner)
     {
-        // The requests go to the most specific matching route that any service serves now, even outside this stack.
+        // The requests go to the most specific matching route that is served now. Outside this stack, a route counts as
+        // served if its owner waits for no cutover at all.
         var current = MatchingNames(route).FirstOrDefault(
             name => servedBy.Contains(name) || OwnerOf(before, name) is { PendingRoutes.IsEmpty: true });
-        if (current is null || servedBy[current].Contains(owner))
+        if (current is null || servedBy[current].Contains(newOwner))
             return false;
-        // An identical route counts only if this stack serves it. A covering route must remain after the deployment.
-        var isSameRoute = current == GatewayOptions.NameOf(route);
-        return isSameRoute ? servedBy.Contains(current) : OwnerOf(after, current) is not null;
+        if (current == GatewayOptions.NameOf(route))
+            return servedBy.Contains(current); // only this stack's services keep serving a route that they lose
+        return OwnerOf(after, current) is not null; // a covering route serves nothing once the deployment removes it
     }
 
     private static Service? OwnerOf(StateSnapshot state, string routeName) =>
         RouteIndex.Of(state).OwnerOf(HostOf(routeName), PathOf(routeName));
 
-    /// <summary>The spec that the gateway serves now: without pending routes, and with former routes in use.</summary>
+    /// <summary>The spec that the gateway enforces: minus pending routes, plus former ones still served.</summary>
     public static ServiceSpec EffectiveSpec(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
@@ -113,20 +114,20 @@ public static class RouteCutovers
         if (former.Count == 0 && !CoversPendingRoute(state, service))
             return WithRoutes(spec, routes);
         var labels = spec.Labels.RemoveRange(ProxyLabelsOf(spec).Keys).SetItems(service.FormerRoutes!.Labels);
-        var earlier = spec with { Labels = labels };
+        var withOldOptions = spec with { Labels = labels };
         // A service that still has domains uses its new options, but removed access rules apply until the cutover.
         return GatewayOptions.Domains.IsSet(spec)
-            ? AccessRules.KeepRemoved(WithRoutes(spec, [.. routes, .. former]), earlier)
-            : WithRoutes(earlier, former);
+            ? AccessRules.KeepRemoved(WithRoutes(spec, [.. routes, .. former]), withOldOptions)
+            : WithRoutes(withOldOptions, former);
     }
 
-    /// <summary>The stack's next step: clears one service's former routes, or performs its cutover.</summary>
+    /// <summary>The stack's next step: clears the pending routes of one ready service, or its former routes.</summary>
     /// <param name="context">its state is limited to the stack's namespace</param>
     public static Decision Decide(ReconcileContext context, string stack)
     {
         DateTimeOffset? requeueAt = null;
-        var involved = RouteIndexKeys.ServicesWithPrefix(context.State, RouteIndexKeys.OnCutovers);
-        foreach (var service in involved.Where(new StackObjects(context.State, stack).Owns))
+        var inCutover = RouteIndexKeys.ServicesWithPrefix(context.State, RouteIndexKeys.OnCutovers); // an index lookup
+        foreach (var service in inCutover.Where(new StackObjects(context.State, stack).Owns))
         {
             if (service.FormerRoutes is not null && ClearOrRestoreFormer(context, service) is { IsEmpty: false } step)
                 return new(step, null);
@@ -176,7 +177,7 @@ public static class RouteCutovers
         .TrueForAll(task => !task.Status.IsServing || task.Status.Detected is { Listening.IsEmpty: false });
 
     /// <summary>The former routes that the service still serves. A route with a new owner is served until the cutover.
-    /// A route without an owner is served only if the service has no domains left.</summary>
+    /// An unowned route is served only by a service that has no domains left, such as one awaiting pruning.</summary>
     private static IEnumerable<HttpRoute> ServedFormerRoutes(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Routes ?? []).Where(route =>
             RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner
@@ -197,6 +198,7 @@ public static class RouteCutovers
             return [];
         var cleared = service with { FormerRoutes = null };
         var restored = cleared with { Spec = EffectiveSpec(state, service) };
+        // Any route that is still served has no owner, or the method would have returned above.
         var areAllUnowned = !former.Routes.IsEmpty && stillServed.Count == former.Routes.Length;
         return areAllUnowned && RouteAdmission.Check(state, restored) is null
             ? [.. Revisions.AddNext(state, service, restored, UpdateState.Updating, Revisions.InProgress, context.Now)]

@@ -5,7 +5,8 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>What the cluster uses on a node's Docker engine: mounts, and volumes and images to keep. Pure.</summary>
+/// <summary>Responds to a node that is about to remove volumes or images, or to mount volumes, for a Docker client. The
+/// response lists what services still need, and the Docker volume that has each mount's current data. Pure.</summary>
 public static class EngineUses
 {
     /// <param name="state">includes all namespaces, because they share the engine</param>
@@ -16,17 +17,17 @@ public static class EngineUses
         return new EngineUse
         {
             KeptVolumes = StringMap.Empty.SetItems(
-                from name in request.RemovedVolumes
-                let rejection = references.RejectionFor(node, name)
-                where rejection is not null
-                select KeyValuePair.Create(name, rejection)),
+                from volumeToRemove in request.RemovedVolumes
+                let reasonToKeep = references.RejectionFor(node, volumeToRemove)
+                where reasonToKeep is not null
+                select KeyValuePair.Create(volumeToRemove, reasonToKeep)),
             Images = request.RemovesImages ? [.. inUse.Images()] : [],
             IdleImages = request.RemovesImages ? [.. IdleImages(state)] : [],
             Mounts = [.. request.MountedVolumes.Select(name => CurrentCopies.On(state, node.Id, name))],
         };
     }
 
-    /// <summary>Images of scheduled or scaled-to-zero services, unless a running service uses the same image.</summary>
+    /// <summary>Images of cron jobs and scaled-to-zero services, unless a running service also uses them.</summary>
     private static IEnumerable<string> IdleImages(StateSnapshot state) => ImageCatalog.CurrentUses(state)
         .GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal) // by digest
         .Where(uses => uses.All(use => use.Service.Spec.Mode.IsJob || IsIdle(state, use.Service)))

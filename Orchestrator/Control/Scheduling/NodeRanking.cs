@@ -1,15 +1,13 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// A scheduler cache of the eligible nodes, best first. All groups (batches of identical pending tasks) with the same
-/// <see cref="RankingKey"/> share one pool. Between scheduling runs, it replays the candidate table's journal of changed
-/// nodes, which gives the same result as rebuilding it.
+/// A scheduler cache of the eligible nodes, best first. The scheduler places identical pending tasks as one group, and
+/// all groups with the same <see cref="RankingKey"/> share one ranking. Most groups have one task, so ranking thousands
+/// of nodes per group would dominate the cost. <see cref="RankedPlacement"/> ranks the few nodes that differ per group.
 /// </summary>
 /// <remarks>
-/// Most groups have one task, so ranking thousands of nodes per group would dominate the cost. Only the few nodes that
-/// rank differently for a group are left to <see cref="RankedPlacement"/>. The pool is a tree with a level per spread
-/// preference and a heap in each leaf. A node belongs to a leaf if it passes the fixed filters (those that ignore its
-/// usage). It is in the heap while it has capacity and is not parked (set aside for the current group).
+/// The ranking is a tree of topology domains, with one level per spread preference and a heap in each leaf. A node
+/// belongs to a leaf if it passes the static filters, which ignore its usage. It is in the heap while it has capacity.
 /// </remarks>
 internal sealed class NodeRanking
 {
@@ -17,7 +15,7 @@ internal sealed class NodeRanking
     private readonly CandidateTable _table;
     private readonly int[] _heapIndexes;
     private readonly TopologyDomain?[] _leaves;
-    private readonly List<int> _parked = [];
+    private readonly List<int> _parked = []; // nodes that are out of the heaps until the current group is placed
     private int _changeLogPosition;
     private int _loadChangesPosition;
     private int _loadEpoch;
@@ -53,7 +51,7 @@ internal sealed class NodeRanking
 
     public bool Contains(Candidate candidate) => _heapIndexes[candidate.Index] != RankedNodes.Absent;
 
-    /// <summary>Null if the node fails the fixed filters.</summary>
+    /// <summary>Null if the node fails the static filters.</summary>
     public TopologyDomain? LeafOf(Candidate candidate) => _leaves[candidate.Index];
 
     public IEnumerable<TopologyDomain> DomainsFromRootTo(Candidate candidate)
@@ -64,7 +62,8 @@ internal sealed class NodeRanking
             yield return domain = domain.Child(_request.SpreadValueOf(candidate.Node, level));
     }
 
-    /// <summary>Applies the node changes since the last call, and load changes if the pool ranks by load.</summary>
+    /// <summary>Applies the changes since the last call, which gives the same result as a rebuild. The table's change
+    /// log has a node's index if its reservations changed, or the complement (~index) if the node itself did.</summary>
     public void Refresh(TaskGroupContext group)
     {
         var ranksByLoad = _request.Estimate is not null;
@@ -74,11 +73,11 @@ internal sealed class NodeRanking
             ApplyLoadChanges();
         for (; _changeLogPosition < _table.ChangeLog.Count; _changeLogPosition++)
         {
-            var node = _table.ChangeLog[_changeLogPosition];
-            if (node < 0) // ~index: the node itself has changed, not only its reserved resources
-                ReapplyStaticFilters(group, _table[~node]);
-            else if (_leaves[node] is not null)
-                UpdateHeapEntry(group, _table[node]);
+            var entry = _table.ChangeLog[_changeLogPosition];
+            if (entry < 0)
+                ReapplyStaticFilters(group, _table[~entry]);
+            else if (_leaves[entry] is not null)
+                UpdateHeapEntry(group, _table[entry]);
         }
     }
 
@@ -97,11 +96,11 @@ internal sealed class NodeRanking
         _parked.Clear();
     }
 
-    /// <summary>Reranks the nodes whose load has changed. After a new epoch, any load may have changed.</summary>
     private void ApplyLoadChanges()
     {
         var loads = _table.Loads;
-        if (_loadEpoch != loads.Epoch || loads.ChangedNodes.Count - _loadChangesPosition > _table.Count)
+        var wasChangeListCleared = _loadEpoch != loads.Epoch; // any load may then have changed
+        if (wasChangeListCleared || loads.ChangedNodes.Count - _loadChangesPosition > _table.Count)
             for (var node = 0; node < _table.Count; node++)
                 Rerank(node);
         else
@@ -116,15 +115,12 @@ internal sealed class NodeRanking
             _leaves[node]!.Nodes.Update(node, NodeRank.Of(_request, _table[node]));
     }
 
-    /// <summary>Updates each node once, which is cheaper than replaying more journal entries than nodes.</summary>
+    /// <summary>Updates each node once, which is cheaper than replaying more log entries than nodes.</summary>
     private void UpdateAllHeapEntries(TaskGroupContext group)
     {
         for (; _changeLogPosition < _table.ChangeLog.Count; _changeLogPosition++)
-        {
-            var node = _table.ChangeLog[_changeLogPosition];
-            if (node < 0)
-                ReapplyStaticFilters(group, _table[~node]);
-        }
+            if (_table.ChangeLog[_changeLogPosition] < 0)
+                ReapplyStaticFilters(group, _table[~_table.ChangeLog[_changeLogPosition]]);
         foreach (var candidate in _table.All)
             if (_leaves[candidate.Index] is not null)
                 UpdateHeapEntry(group, candidate);
@@ -133,7 +129,7 @@ internal sealed class NodeRanking
 
     private void ReapplyStaticFilters(TaskGroupContext group, Candidate candidate)
     {
-        if (_heapIndexes[candidate.Index] != RankedNodes.Absent)
+        if (Contains(candidate))
             _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
         _leaves[candidate.Index] = NodeFilters.Static.PassAll(group, candidate) ? LeafFor(candidate) : null;
         if (_leaves[candidate.Index] is not null)
@@ -143,16 +139,13 @@ internal sealed class NodeRanking
     private void UpdateHeapEntry(TaskGroupContext group, Candidate candidate)
     {
         var nodes = _leaves[candidate.Index]!.Nodes;
-        var isInHeap = _heapIndexes[candidate.Index] != RankedNodes.Absent;
-        if (!NodeFilters.Capacity.PassAll(group, candidate))
-        {
-            if (isInHeap)
-                nodes.Remove(candidate.Index);
-        }
-        else if (isInHeap)
+        var hasCapacity = NodeFilters.Capacity.PassAll(group, candidate);
+        if (hasCapacity && Contains(candidate))
             nodes.Update(candidate.Index, NodeRank.Of(_request, candidate));
-        else
+        else if (hasCapacity)
             nodes.Push(candidate.Index, NodeRank.Of(_request, candidate));
+        else if (Contains(candidate))
+            nodes.Remove(candidate.Index);
     }
 
     private static int CountOf(TopologyDomain domain) =>

@@ -4,31 +4,33 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Finds the agent features that a node needs to resolve the service names (like Kubernetes Services) on a task's
-/// networks. Service names need version 0.3, or version 0.4 if they target one replica. An older node would resolve
-/// the name to a service with the same name, or not at all. Pure.
+/// Finds the capabilities that a node's agent needs to resolve the Kubernetes Services (<see cref="ServiceNameSpec"/>)
+/// on a task's networks. An older agent would resolve such a DNS name to a workload of that name, or not at all. Pure.
 /// </summary>
 public static class ServiceNameRequirements
 {
-    private const AgentCapabilities ReplicaTargetCapabilities = AgentCapabilities.ServiceNames | AgentCapabilities.DataSafety;
+    /// <summary>Kubernetes Services need version 0.3. One that targets a single replica needs version 0.4, which is
+    /// recognized by its unrelated capability DataSafety.</summary>
+    private const AgentCapabilities Version04 = AgentCapabilities.ServiceNames | AgentCapabilities.DataSafety;
 
+    /// <returns>None if all nodes have the required capabilities</returns>
     public static AgentCapabilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
-        var capabilities = AgentCapabilities.None;
         if (networks.IsEmpty)
-            return capabilities;
-        var names = state.AllNamespaces.All(StoredKinds.ServiceNames);
-        // This runs for every waiting service, so the smaller table is scanned first.
-        if (state.Nodes.Count < names.Count && AllNodesHave(state, ReplicaTargetCapabilities))
-            return capabilities;
-        foreach (var name in names.Values)
-            if (networks.Any(network => network.Id == name.Spec.Network))
-                capabilities |= Of(name.Spec);
-        return capabilities == AgentCapabilities.None || AllNodesHave(state, capabilities) ? AgentCapabilities.None : capabilities;
+            return AgentCapabilities.None;
+        var kubeServices = state.AllNamespaces.All(StoredKinds.ServiceNames);
+        // This runs for every service with pending tasks, so the smaller table is scanned first.
+        if (state.Nodes.Count < kubeServices.Count && AllNodesHave(state, Version04))
+            return AgentCapabilities.None;
+        var needed = AgentCapabilities.None;
+        foreach (var kubeService in kubeServices.Values)
+            if (networks.Any(network => network.Id == kubeService.Spec.Network))
+                needed |= Of(kubeService.Spec);
+        return needed == AgentCapabilities.None || AllNodesHave(state, needed) ? AgentCapabilities.None : needed;
     }
 
-    public static AgentCapabilities Of(ServiceNameSpec name) =>
-        name.Services.Any(SlotTargets.HasSlot) ? ReplicaTargetCapabilities : AgentCapabilities.ServiceNames;
+    public static AgentCapabilities Of(ServiceNameSpec kubeService) =>
+        kubeService.Services.Any(SlotTargets.HasSlot) ? Version04 : AgentCapabilities.ServiceNames;
 
     private static bool AllNodesHave(StateSnapshot state, AgentCapabilities capabilities) =>
         state.Nodes.Values.All(node => node.Description.Capabilities.HasFlag(capabilities));

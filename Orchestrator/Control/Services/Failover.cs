@@ -10,13 +10,14 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 internal static class Failover
 {
+    /// <param name="progress">gives each task's slot and its replacement's revision, even without an update</param>
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
         ServiceTask[] lost = [.. plan.Active.Where(task => NeedsReplacing(plan, task))];
         if (lost.Length == 0)
             return;
-        var ids = lost.Select(task => task.Id).ToHashSet();
-        var survivors = plan.Active.Where(task => !ids.Contains(task.Id)).ToLookup(progress.SlotOf);
+        var lostIds = lost.Select(task => task.Id).ToHashSet();
+        var survivors = plan.Active.Where(task => !lostIds.Contains(task.Id)).ToLookup(progress.SlotOf);
         foreach (var slot in lost.GroupBy(progress.SlotOf))
         {
             var isTakenOver = survivors[slot.Key].Any(other => HasTakenOver(progress, other));
@@ -29,20 +30,22 @@ internal static class Failover
                 continue; // the slot already has a replacement
             var newest = slot.MaxBy(task => task.Meta.CreatedAt)!;
             plan.BumpVersion(newest); // so that the store accepts only one replacement
-            Replacement.CreateFor(plan, progress, newest, Replacement.RecordWithoutFailure(newest, plan.Now));
+            var restartHistory = Replacement.RecordWithoutFailure(newest, plan.Now); // a lost node adds no backoff
+            Replacement.CreateFor(plan, progress, newest, restartHistory);
         }
     }
 
     private static bool NeedsReplacing(TaskPlan plan, ServiceTask task) =>
         task.PinnedNode is null && !task.Status.State.IsTerminal() && NodeEviction.IsNodeLost(plan.State, task)
-        && NodeEviction.MustLeave(plan, task);
+        && NodeEviction.MustLeave(plan, task); // waits for the rescheduling delay, and for fencing where it is needed
 
     /// <summary>A volume's single writer takes over when it starts, because it may write before it is ready.</summary>
     private static bool HasTakenOver(UpdateProgress progress, ServiceTask task) =>
         task.Status.State is TaskState.Running or TaskState.Complete
         || (task.Status.State == TaskState.Starting && progress.IsSingleWriter(task));
 
-    /// <summary>False for an exclusive task: at most one may run, so it must stop before it is replaced.</summary>
+    /// <summary>The task has started, no eviction or drain requires it to stop now, and its node is still in the
+    /// cluster. False for an exclusive task: at most one may run, so it must stop before it is replaced.</summary>
     private static bool MayKeepUntilReplaced(TaskPlan plan, ServiceTask task) =>
         task is { Status.State: TaskState.Starting or TaskState.Running, Eviction: null or { IsGraceful: true } }
         && plan.State.Node(task.NodeId!.Value) is { Status.HasLeft: false }

@@ -2,8 +2,8 @@ namespace Orchestrator.Control.Stacks;
 
 /// <summary>
 /// Records a stack revision's images, so that a later deployment without a build can reuse them. A rollback does not
-/// rerun a one-shot service, such as a migration, so that service keeps its newer image. The earlier image is saved as
-/// <see cref="RecordedService.RolledBackImage"/> until the service is deployed again or its image changes. Pure.
+/// rerun a one-shot service, such as a migration, so that service keeps its newer image. The image of the rollback's
+/// target revision is then saved as the service's <see cref="RecordedService.RolledBackImage"/>. Pure.
 /// </summary>
 public static class DeployedImages
 {
@@ -19,7 +19,7 @@ public static class DeployedImages
         var baselineByName =
             (rollbackTarget ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
-            [.. current.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
+            [.. current.Services.Select(service => service with { RolledBackImage = UnrestoredImageOf(service) })];
         // Compared by digest, because the managers normalize image names.
         var built = history.SelectMany(item => item.BuiltImages).Concat(current.BuiltImages).Select(DigestOf)
             .ToHashSet();
@@ -31,14 +31,16 @@ public static class DeployedImages
 
         static string DigestOf(string image) => image.Split('@')[^1];
 
-        string? RolledBackImageOf(RecordedService service)
+        string? UnrestoredImageOf(RecordedService service)
         {
-            if (redeployed.Contains(service.Spec.Name) || !baselineByName.TryGetValue(service.Spec.Name, out var old))
+            var (name, image) = (service.Spec.Name, service.Spec.Template.Container.Image);
+            if (redeployed.Contains(name) || !baselineByName.TryGetValue(name, out var baseline))
                 return null;
-            var image = service.Spec.Template.Container.Image;
-            if (rollbackTarget is not null) // save the target's image if the rollback has not restored it
-                return Of(old) == image ? null : Of(old);
-            return old.Spec.Template.Container.Image == image ? old.RolledBackImage : null;
+            // A rollback saves the target's image, unless the service already has that image.
+            if (rollbackTarget is not null)
+                return Of(baseline) == image ? null : Of(baseline);
+            // Later revisions inherit the saved image until the service is deployed again or its image changes.
+            return baseline.Spec.Template.Container.Image == image ? baseline.RolledBackImage : null;
         }
     }
 }

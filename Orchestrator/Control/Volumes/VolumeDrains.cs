@@ -3,6 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>Decides which tasks may run on a drained or paused node because their volumes are there. Pure.</summary>
+/// <remarks>A volume's data on one node is a copy. If the copy is bound, like a local PersistentVolume, all tasks that
+/// mount the volume need that node. Otherwise only the replicas that the copy lists in <c>Slots</c> do.</remarks>
 internal static class VolumeDrains
 {
     /// <summary>Under <c>drain --move-volumes</c>, a task stays until its volumes have moved.</summary>
@@ -14,14 +16,15 @@ internal static class VolumeDrains
     /// <remarks>Without this, a task that was stopped for a backup or a failed move could not restart.</remarks>
     public static bool MayPlaceOn(StateSnapshot state, Node node, ServiceTask task) =>
         node is { IsReady: true, Description.RuntimeError.Length: 0 } && (KeepsTask(state, node, task)
-            || (node.Spec.Availability != Availability.Drain && ReplacesTaskEvictedForVolume(state, node, task)));
+            || (node.Spec.Availability != Availability.Drain && ReplacesEvictedTask(state, node, task)));
 
     /// <summary>The task uses the network or volumes of another task that stays.</summary>
     private static bool SharesWithKeptTask(StateSnapshot state, Node node, ServiceTask task) =>
         (task.Allocation?.Shared ?? []).Any(shared => state.Task(shared.TaskId) is { } owner
             && KeepsTask(state, node, owner));
 
-    private static bool ReplacesTaskEvictedForVolume(StateSnapshot state, Node node, ServiceTask task) =>
+    /// <summary>The task's predecessor on this node was evicted for a backup, restore or move of its volume.</summary>
+    private static bool ReplacesEvictedTask(StateSnapshot state, Node node, ServiceTask task) =>
         task.Restart is { } restart && state.Task(restart.Replaces) is { } old && old.NodeId == node.Id
         && VolumeLocks.EvictedByLock(old);
 

@@ -9,10 +9,11 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Reconciles the node's role: starts or stops the manager that runs next to its agent.</summary>
-/// <param name="current">the node's membership; null while it has none</param>
+/// <summary>Reconciles the node's role: starts or stops the manager that runs next to its agent. A manager's
+/// <c>Replica</c> is its Raft member.</summary>
+/// <param name="runningNode">returns null while this host is not in a cluster</param>
 internal sealed partial class RoleLoop(
-    HostContext context, StoredNodeFile stateFile, Func<RunningNode?> current, ILogger logger)
+    HostContext context, StoredNodeFile stateFile, Func<RunningNode?> runningNode, ILogger logger)
 {
     /// <summary>A periodic resync, in case a change notification was lost.</summary>
     private static readonly TimeSpan ResyncPeriod = TimeSpan.FromSeconds(5);
@@ -59,7 +60,7 @@ internal sealed partial class RoleLoop(
                     await DiscardLogAsync(node);
                     break;
             }
-            // Workers have no autolock. Disabling it exposes the Raft log's key, so delete the log first.
+            // Workers have no autolock (empty key). Disabling it exposes the Raft log's key, so delete the log first.
             if (!node.State.Manager && !context.Encryption.HasApplied(unlockKey: ""))
             {
                 _promotion.DeleteData();
@@ -78,7 +79,6 @@ internal sealed partial class RoleLoop(
     /// <summary>Restarts the manager of an earlier run, if there was one and its Raft log exists.</summary>
     /// <exception cref="OptionException">an address that is stored or set cannot be used</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
-    /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<(StoredNode State, RunningManager? Manager)> ResumeAsync(StoredNode state, LiveIdentity identity)
     {
         if (!state.Manager)
@@ -110,7 +110,6 @@ internal sealed partial class RoleLoop(
     /// <param name="node">the settings given when this host joined</param>
     /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
-    /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<(StoredNode State, RunningManager Manager)> StartManagerAsync(
         StoredNode node, LiveIdentity identity, ImmutableArray<string> managers, CancellationToken ct)
     {
@@ -125,7 +124,7 @@ internal sealed partial class RoleLoop(
     /// <param name="managers">the addresses to use until the agent is running</param>
     public ManagerOptions OptionsOf(AddressChoice addresses, IReadOnlyList<string> managers) => new(addresses)
     {
-        Managers = () => current()?.KnownManagers ?? managers, Removed = Wake,
+        Managers = () => runningNode()?.KnownManagers ?? managers, Removed = Wake,
     };
 
     /// <summary>Stores a changed manager address. The manager reports it to the Raft group itself.</summary>

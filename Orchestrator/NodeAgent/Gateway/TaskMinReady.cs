@@ -3,18 +3,21 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Gateway;
 
 /// <summary>
-/// Implements Kubernetes' minReadySeconds (<see cref="Assignment.MinReady"/>) for a new task. If the task has a health
-/// check and an old task stays as a fallback, it is reported as running and gets traffic during that period. Otherwise
-/// it is reported as starting, and gets none. Pure.
+/// Implements Kubernetes' minReadySeconds for a new task. During that period, the task is reported as running and gets
+/// traffic if it has a health check and an old task stays as a fallback. Otherwise it is reported as starting. Pure.
 /// </summary>
 internal static class TaskMinReady
 {
+    // The status records how the task is reported, in MinReady. That property is written as StoredMinReady.
+    private const MinReadyKind ReportedAsRunning = MinReadyKind.WithFallback;
+    private const MinReadyKind ReportedAsStarting = MinReadyKind.Node;
+
     /// <param name="status">the newly observed status, which this method may hold back</param>
     /// <param name="hasProbe">the task has a health check or a readiness probe</param>
     public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool hasProbe, DateTimeOffset now)
     {
         var previous = task.Status;
-        var hasPassedPeriod = previous.State >= TaskState.Running && !previous.AwaitsMinReady;
+        var hasPassedPeriod = previous.State >= TaskState.Running && previous.MinReady != ReportedAsRunning;
         if (task.Assignment.MinReady is not { Ticks: > 0 } period || status.State != TaskState.Running
             || hasPassedPeriod)
             return status;
@@ -22,26 +25,27 @@ internal static class TaskMinReady
         var wasClockSetBack = now < since; // the elapsed time is then unknown, so the period ends
         if (status.IsServing && (now >= since + period || wasClockSetBack))
             return status;
-        var wasReportedAsRunning = previous.AwaitsMinReady; // which cannot be undone
-        if (wasReportedAsRunning || (task.Assignment.HasFallback && hasProbe))
-            return status with { Timestamp = since, StoredMinReady = MinReadyKind.WithFallback };
+        // A task that was reported as running must not go back to starting.
+        if (previous.MinReady == ReportedAsRunning || (task.Assignment.HasFallback && hasProbe))
+            return status with { Timestamp = since, StoredMinReady = ReportedAsRunning };
         return status with
         {
             State = TaskState.Starting, Timestamp = since,
-            Message = LegacyMessages.NodeMinReadyWait, StoredMinReady = MinReadyKind.Node,
+            Message = LegacyMessages.NodeMinReadyWait, StoredMinReady = ReportedAsStarting,
         };
     }
 
     /// <summary>If so, the status timestamp is the start of the period. A failed probe restarts the period.</summary>
     private static bool IsPeriodRunning(TaskStatus status) =>
-        status.MinReady == MinReadyKind.Node || status is { AwaitsMinReady: true, IsServing: true };
+        status.MinReady == ReportedAsStarting || (status.MinReady == ReportedAsRunning && status.IsServing);
 
     /// <summary>Shortens the agent's wait for a task, so that it wakes up when the min-ready period ends.</summary>
     public static Step LimitWait(TaskRecord task, Step step, DateTimeOffset now)
     {
         if (task.Status.MinReady == MinReadyKind.None || step is not Step.Wait wait)
             return step;
-        var end = task.Status.Timestamp + task.Assignment.MinReady;
-        return end <= now || wait.Until < end ? step : new Step.Wait(end) { IsWatching = true };
+        var periodEnd = task.Status.Timestamp + task.Assignment.MinReady;
+        // With IsWatching, a container event also ends the wait.
+        return periodEnd <= now || wait.Until < periodEnd ? step : new Step.Wait(periodEnd) { IsWatching = true };
     }
 }

@@ -3,13 +3,12 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// Detects whether a host or engine shutdown (an interruption) has ended a container. The exit code does not show it:
-/// programs exit with any code on SIGTERM. An exit that is first seen after such an event is attributed to the event.
-/// </summary>
+/// <summary>Finds the cause of a container's exit that its exit code does not show: a failed health check, or an
+/// interruption by a host or engine shutdown. Programs exit with any code on SIGTERM, so an exit that is first seen
+/// after a shutdown is attributed to that shutdown.</summary>
 internal static class Interruptions
 {
-    /// <summary>True if the task would otherwise be reported as complete or failed.</summary>
+    /// <summary>Whether the task should run, but its container has ended or vanished for no known cause.</summary>
     /// <param name="container">null if it does not exist</param>
     public static bool NeedsCheck(TaskRecord task, ContainerObservation? container)
     {
@@ -24,7 +23,7 @@ internal static class Interruptions
             : container.State == ContainerState.Exited && !TerminalStatus.IsOomKill(container);
     }
 
-    /// <returns>the container with the reason of its exit: an interruption, or the output of its health check</returns>
+    /// <returns>the container with the output of its failed health check and its interruption, if any</returns>
     /// <exception cref="RuntimeException">the engine does not respond</exception>
     public static async Task<ContainerObservation> CheckAsync(
         AgentContext agent, TaskRecord task, ContainerObservation container, CancellationToken ct)
@@ -35,7 +34,7 @@ internal static class Interruptions
                 LastLine = SanitizedText.Of(await OutputRedaction.RedactAsync(agent, task.Assignment, output, ct)),
             };
         return container.Interruption is null && NeedsCheck(task, container)
-            ? container with { Interruption = await FindAsync(agent, task, container, ct) }
+            ? container with { Interruption = await FindInterruptionAsync(agent, task, container, ct) }
             : container;
     }
 
@@ -46,15 +45,16 @@ internal static class Interruptions
         AgentContext agent, TaskRecord task, CancellationToken ct)
     {
         var missing = new ContainerObservation(task.ContainerId, task.TaskId, ContainerState.Exited);
-        return NeedsCheck(task, null) && await FindAsync(agent, task, missing, ct) is { } interruption
+        return NeedsCheck(task, null) && await FindInterruptionAsync(agent, task, missing, ct) is { } interruption
             ? missing with { Interruption = interruption, Error = "the container no longer exists" }
             : null;
     }
 
-    private static async Task<TaskErrorKind?> FindAsync(
+    private static async Task<TaskErrorKind?> FindInterruptionAsync(
         AgentContext agent, TaskRecord task, ContainerObservation container, CancellationToken ct)
     {
-        if ((task.Boot.Length > 0 && task.Boot != agent.Uptime().Boot) || await agent.IsHostStopping(agent.Clock, ct))
+        var hasRebooted = task.Boot.Length > 0 && task.Boot != agent.Uptime().Boot;
+        if (hasRebooted || await agent.IsHostStopping(agent.Clock, ct))
             return TaskErrorKind.HostEvent;
         // Without a start time, the last status gives a time at which the container still existed.
         var known = container with { StartedAt = container.StartedAt ?? task.Status.Timestamp };

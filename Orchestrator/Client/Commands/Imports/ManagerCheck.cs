@@ -4,14 +4,15 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Before an import stops any Docker Swarm service, validates and schedules each in a dry run.</summary>
+/// <summary>The preflight check of an import from Docker Swarm. Before any Swarm service is stopped, the managers of
+/// the target cluster validate and schedule each service in a dry run.</summary>
 /// <remarks>A service's "data hosts" have its volumes or bind-mounted data, so its tasks must run there.</remarks>
 internal static class ManagerCheck
 {
     /// <summary>The spec with swarmnet's ids, without the secrets and configs that do not exist yet.</summary>
-    public static ServiceSpecDto WithIds(ServiceSpecDto spec, NewCluster cluster)
+    public static ServiceSpecDto WithIds(ServiceSpecDto spec, NewCluster target)
     {
-        return FileIds.Fill(spec, Ids(cluster.Secrets), Ids(cluster.Configs));
+        return FileIds.Fill(spec, Ids(target.Secrets), Ids(target.Configs));
 
         static Dictionary<string, string> Ids(IEnumerable<TaskFileDto> files) =>
             files.ToDictionary(file => file.Spec.Name!, file => file.Id, StringComparer.Ordinal);
@@ -19,14 +20,14 @@ internal static class ManagerCheck
 
     /// <param name="checksPlacement">false while node labels are still to be copied</param>
     public static async Task<List<ImportFinding>> RunAsync(
-        Invocation cli, NewCluster cluster, CutoverPlan plan, bool checksPlacement, CancellationToken ct)
+        Invocation cli, NewCluster target, CutoverPlan plan, bool checksPlacement, CancellationToken ct)
     {
         var findings = new List<ImportFinding>();
-        foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
+        foreach (var move in plan.Services.Where(move => target.Service(move.Old.Name) is null))
         {
             try
             {
-                await CheckAsync(cli, cluster, move, checksPlacement, findings, ct);
+                await CheckAsync(cli, target, move, checksPlacement, findings, ct);
             }
             catch (CliException e) when (e.Status is 400 or 403 or 404 or 409 or 501)
             {
@@ -37,30 +38,32 @@ internal static class ManagerCheck
     }
 
     private static async Task CheckAsync(
-        Invocation cli, NewCluster cluster, ServiceMove move, bool checksPlacement, List<ImportFinding> findings,
+        Invocation cli, NewCluster target, ServiceMove move, bool checksPlacement, List<ImportFinding> findings,
         CancellationToken ct)
     {
-        var (subject, runningInSwarm) = ($"service {move.Old.Name}", move.Record.Running);
-        var spec = WithoutMissingReferences(move, cluster);
+        var (subject, swarmService, tasksInSwarm) = ($"service {move.Old.Name}", move.Old, move.Record.Running);
+        var spec = WithoutMissingReferences(move, target);
         var placement = await cli.Api.PlanPlacementAsync(spec, ct); // also validates the spec with its real mounts
         // Once the service has left Swarm, swarmnet knows the nodes of its volumes and needs no constraint.
-        if (move.DataHosts.Count > 0 && !move.Old.HasLeftSwarm)
+        if (move.DataHosts.Count > 0 && !swarmService.HasLeftSwarm)
             placement = await cli.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
         if (!checksPlacement)
             return;
-        var spreadsFurther = move.Old.IsGlobal && placement.Tasks > runningInSwarm;
-        if (spreadsFurther && WritesToHost(move.Old, cluster))
+        var runsOnMoreNodes = swarmService.IsGlobal && placement.Tasks > tasksInSwarm;
+        if (runsOnMoreNodes && WritesToHost(swarmService, target)) // the additional nodes lack its data
             findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
                 + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
-        if (move.Old.HasLeftSwarm)
+        if (swarmService.HasLeftSwarm)
             return;
         // Check each host too: all tasks might fit on only some of the hosts, where they would share a volume.
-        foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && runningInSwarm > 0))
-            if (await cli.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } rejected)
-                findings.Add(ImportFinding.Blocker(
-                    subject, $"no task fits on {host}, where some of its data is: {rejected.Next.Reason}"));
-        var desired = move.Old.IsGlobal ? runningInSwarm : placement.Tasks;
-        if (placement.Placed >= Math.Min(desired, runningInSwarm)) // no worse than in Swarm
+        // A placement's Next.Reason says why the first task that does not fit is unschedulable.
+        if (move.DataHosts.Count > 1 && tasksInSwarm > 0)
+            foreach (var host in move.DataHosts)
+                if (await cli.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } onHost)
+                    findings.Add(ImportFinding.Blocker(
+                        subject, $"no task fits on {host}, where some of its data is: {onHost.Next.Reason}"));
+        var desired = swarmService.IsGlobal ? tasksInSwarm : placement.Tasks;
+        if (placement.Placed >= Math.Min(desired, tasksInSwarm)) // no worse than in Swarm
             return;
         var text = $"only {placement.Placed} of {desired} tasks fit on " + (move.DataHosts.Count > 0
             ? $"{ImportState.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
@@ -69,14 +72,14 @@ internal static class ManagerCheck
             : ImportFinding.Warning(ImportRisks.Placement, subject, $"{text}: {placement.Next.Reason}"));
     }
 
-    private static bool WritesToHost(OldService service, NewCluster cluster) =>
-        TaskStorage.Of(service, cluster).Any(storage => storage is { IsOnHost: true, Mount.ReadOnly: false });
+    private static bool WritesToHost(OldService service, NewCluster target) =>
+        TaskStorage.Of(service, target).Any(storage => storage is { IsOnHost: true, Mount.ReadOnly: false });
 
-    private static ServiceSpecDto WithoutMissingReferences(ServiceMove move, NewCluster cluster)
+    private static ServiceSpecDto WithoutMissingReferences(ServiceMove move, NewCluster target)
     {
-        var spec = WithIds(move.Spec, cluster);
+        var spec = WithIds(move.Spec, target);
         spec.TaskTemplate!.Networks =
-            [.. spec.TaskTemplate.Networks!.Where(net => cluster.Networks.Any(known => known.Name == net.Target))];
+            [.. spec.TaskTemplate.Networks!.Where(net => target.Networks.Any(known => known.Name == net.Target))];
         return spec;
     }
 
@@ -84,16 +87,9 @@ internal static class ManagerCheck
     private static ServiceSpecDto OnDataHosts(ServiceSpecDto spec, IReadOnlyList<string> hosts)
     {
         var task = spec.TaskTemplate!;
-        return spec with
-        {
-            TaskTemplate = task with
-            {
-                ContainerSpec = task.ContainerSpec! with { Mounts = null },
-                Placement = task.Placement! with
-                {
-                    Constraints = [.. task.Placement.Constraints!, SpecTranslation.OnHosts(hosts)],
-                },
-            },
-        };
+        var container = task.ContainerSpec! with { Mounts = null };
+        var constraint = SpecTranslation.OnHosts(hosts);
+        var placement = task.Placement! with { Constraints = [.. task.Placement.Constraints!, constraint] };
+        return spec with { TaskTemplate = task with { ContainerSpec = container, Placement = placement } };
     }
 }

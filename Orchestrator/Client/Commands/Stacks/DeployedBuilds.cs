@@ -17,49 +17,53 @@ internal static class DeployedBuilds
     /// <exception cref="ComposeException">the files have errors</exception>
     public static async Task<StackPlan> PlanAsync(Invocation cli, ComposeInput input, CancellationToken ct)
     {
+        // 1. Plan offline, and collect the image names that are generated for services with "build" but no "image".
         var generatedNames = new HashSet<string>(StringComparer.Ordinal);
-        var plan = TryPlanWithoutBuilds(input, generatedNames);
-        if (plan is { BuildableImages.Count: 0 })
-            return plan;
-        // With --resolve-image always, an explicit "image" is resolved again: a registry or "image push" may supply it.
-        var resolvesAlways = cli.IsGiven(ImageFlags.Resolve) && cli.Text(ImageFlags.Resolve) == ImageFlags.Always;
-        var deployed = (await ListAsync(cli, input.Name, isOptional: plan is null, ct))
-            .Where(image => (image.Built && !resolvesAlways) || generatedNames.Contains(KeyOf(image.Name)))
-            .ToLookup(image => KeyOf(image.Name));
-        plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => deployed.Contains(KeyOf(image)) });
-        // If several services were deployed with the same image name, each prefers the image that it was deployed with.
-        foreach (var spec in plan.Services.Select(service => service.Spec))
-            foreach (var container in spec.TaskTemplate.Containers())
-                if (container.Image is { } name && plan.BuildableImages.Contains(name)
-                    && deployed[KeyOf(name)].MaxBy(image => image.Service == spec.Name) is { } deployedImage)
-                    UseDeployedImage(cli, spec, container, deployedImage);
-        return plan;
-    }
-
-    /// <param name="generatedNames">receives the image names of the services that have "build" but no "image"</param>
-    private static StackPlan? TryPlanWithoutBuilds(ComposeInput input, HashSet<string> generatedNames)
-    {
+        StackPlan? plan = null;
         try
         {
-            return StackPlanner.Plan(input with { IsBuildDeployed = RecordAsMissing });
+            plan = StackPlanner.Plan(input with { IsBuildDeployed = CollectAndReturnFalse });
         }
         catch (ComposeException) when (generatedNames.Count > 0)
         {
-            return null; // a service without "image" is valid only if it was built before, so the cluster must be asked
+            // Such a service is valid only if its image was deployed before, so step 3 plans again.
         }
+        if (plan is { BuildableImages.Count: 0 })
+            return plan;
+        // 2. Fetch the deployed images. If step 3 needs them, it reports a clearer error than a failed request does.
+        var resolvesAlways = cli.IsGiven(ImageFlags.Resolve) && cli.Text(ImageFlags.Resolve) == ImageFlags.Always;
+        var deployed = await ListDeployedAsync(cli, input.Name, onlyWarnsOnError: plan is null, ct);
+        var reusable = deployed.Where(IsReusable).ToLookup(image => WithTag(image.Name));
+        // 3. Plan again if step 1 failed, and pin each container that has "build" to its deployed image.
+        plan ??= StackPlanner.Plan(input with { IsBuildDeployed = image => reusable.Contains(WithTag(image)) });
+        foreach (var spec in plan.Services.Select(service => service.Spec))
+            foreach (var container in spec.TaskTemplate.Containers())
+                if (container.Image is { } name && plan.BuildableImages.Contains(name)
+                    && PreferOwnImage(reusable[WithTag(name)], spec) is { } deployedImage)
+                    PinImage(cli, spec, container, deployedImage);
+        return plan;
 
-        bool RecordAsMissing(string image)
+        bool CollectAndReturnFalse(string generatedName)
         {
-            generatedNames.Add(KeyOf(image));
+            generatedNames.Add(WithTag(generatedName));
             return false;
         }
+
+        // An image with a generated name is always reused. An explicit "image" is reused if a deployment has built it,
+        // except with --resolve-image always: a registry or "image push" may then supply it.
+        bool IsReusable(DeployedImageDto image) =>
+            (image.Built && !resolvesAlways) || generatedNames.Contains(WithTag(image.Name));
     }
 
-    /// <summary>Normalizes an image name. A service's label holds it as written, possibly without a tag.</summary>
-    private static string KeyOf(string image) =>
+    /// <summary>Normalizes to <c>name:tag</c>. A service's label has the name as written, maybe untagged.</summary>
+    private static string WithTag(string image) =>
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImagePinning.StripDigest(image))[^1] : image;
 
-    private static void UseDeployedImage(
+    /// <summary>Several services may share an image name. Each prefers the image that it was deployed with.</summary>
+    private static DeployedImageDto? PreferOwnImage(IEnumerable<DeployedImageDto> images, ServiceSpecDto spec) =>
+        images.FirstOrDefault(image => image.Service == spec.Name) ?? images.FirstOrDefault();
+
+    private static void PinImage(
         Invocation cli, ServiceSpecDto spec, ContainerSpecDto container, DeployedImageDto deployedImage)
     {
         container.Image = deployedImage.Image;
@@ -67,6 +71,7 @@ internal static class DeployedBuilds
             return; // an init container or a sidecar
         if (deployedImage.Platforms is { } platforms)
             (spec.TaskTemplate.Placement ??= new PlacementDto()).Platforms ??= platforms;
+        // Revision is set only if the service now has another image, as after a failed deployment.
         if (deployedImage.Revision is not { } revision || deployedImage.Service != spec.Name)
             return;
         var isOneShot = spec.Mode?.ReplicatedJob is not null
@@ -76,9 +81,8 @@ internal static class DeployedBuilds
             + $"deploy your present source, add {StackBuild.FlagName}");
     }
 
-    /// <param name="isOptional">a failure only warns, because planning then reports a clearer error</param>
-    private static async Task<IReadOnlyList<DeployedImageDto>> ListAsync(
-        Invocation cli, string stack, bool isOptional, CancellationToken ct)
+    private static async Task<IReadOnlyList<DeployedImageDto>> ListDeployedAsync(
+        Invocation cli, string stack, bool onlyWarnsOnError, CancellationToken ct)
     {
         try
         {
@@ -93,7 +97,7 @@ internal static class DeployedBuilds
                 return [.. services.Select(ImageOf)];
             }
         }
-        catch (CliException e) when (isOptional)
+        catch (CliException e) when (onlyWarnsOnError)
         {
             cli.Error.WriteLine($"Warning: the deployed images are unknown: {e.Message}");
             return [];
@@ -103,8 +107,8 @@ internal static class DeployedBuilds
     private static DeployedImageDto ImageOf(ServiceDto service) => new()
     {
         Service = service.Spec.Name!,
-        Name = service.Spec.Labels!.GetValueOrDefault(StackLabels.Image, ""),
-        Image = service.Spec.TaskTemplate!.ContainerSpec!.Image!,
+        Name = service.Spec.Labels!.GetValueOrDefault(StackLabels.Image, ""), // as written in the Compose file
+        Image = service.Spec.TaskTemplate!.ContainerSpec!.Image!, // as deployed
         Platforms = service.Spec.TaskTemplate.Placement?.Platforms,
     };
 }

@@ -11,7 +11,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The existing cluster objects that are relevant to a stack.</summary>
+/// <summary>The existing cluster objects that are relevant to a stack. A <see cref="ServiceNameDto"/> is a Kubernetes
+/// Service: a DNS name and ports in front of services. A <see cref="TaskFileDto"/> is a secret or config.</summary>
 internal sealed record StackState
 {
     /// <summary>At least the services with the stack's name prefix. Some may belong to other owners.</summary>
@@ -23,7 +24,7 @@ internal sealed record StackState
 
     public IReadOnlyList<TaskFileDto> Configs { get; init; } = [];
 
-    /// <summary>Service names: DNS names and ports in front of services, like Kubernetes Services.</summary>
+    /// <summary>The Kubernetes Services.</summary>
     public IReadOnlyList<ServiceNameDto> Names { get; init; } = [];
 
     /// <summary>Null if the caller or the manager cannot list them.</summary>
@@ -37,16 +38,16 @@ internal sealed record StackState
 
     public static async Task<StackState> ReadAsync(Invocation cli, StackPlan plan, bool prunes, CancellationToken ct)
     {
-        var named = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
-        var usesPodsOrNames = !plan.ServiceNames.IsEmpty
+        var prefixFilter = FilterSyntax.ToJson([new("name", plan.Name + "_")]);
+        var usesPodsOrKubeServices = !plan.ServiceNames.IsEmpty
             || plan.Services.Any(service => service.Spec.TaskTemplate?.Pod?.Containers is [_, ..]);
         var state = new StackState
         {
-            Services = await cli.Api.ListServicesAsync(named, withStatus: false, ct),
+            Services = await cli.Api.ListServicesAsync(prefixFilter, withStatus: false, ct),
             Networks = await cli.Api.ListNetworksAsync(null, ct),
-            Secrets = await FilesAsync(cli, SecretOrConfigClient.Secret, plan.Secrets, ct),
-            Configs = await FilesAsync(cli, SecretOrConfigClient.Config, plan.Configs, ct),
-            Names = usesPodsOrNames ? await RequireNamesAsync(cli, ct)
+            Secrets = await ListIfPlannedAsync(cli, SecretOrConfigClient.Secret, plan.Secrets, ct),
+            Configs = await ListIfPlannedAsync(cli, SecretOrConfigClient.Config, plan.Configs, ct),
+            Names = usesPodsOrKubeServices ? await KubeServicesAsync(cli, ct)
                 : prunes ? await TryListNamesAsync(cli, null, ct) : [],
         };
         state = await state.CompareSecretsAsync(cli, plan, ct);
@@ -58,7 +59,7 @@ internal sealed record StackState
     /// <summary>The whole namespace, without <see cref="ChangedSecrets"/>.</summary>
     public static async Task<StackState> ReadAllAsync(Invocation cli, CancellationToken ct) => new()
     {
-        Names = await RequireNamesAsync(cli, ct),
+        Names = await KubeServicesAsync(cli, ct),
         // Read configs before services: a concurrent "apply" writes its configs last, so their services already exist.
         Configs = await cli.Api.ListFilesAsync(SecretOrConfigClient.Config, null, ct),
         Services = await cli.Api.ListServicesAsync(null, withStatus: false, ct),
@@ -71,14 +72,22 @@ internal sealed record StackState
     /// <param name="cli">scoped to an existing namespace</param>
     public static async Task<StackState> OfNewNamespaceAsync(Invocation cli, CancellationToken ct)
     {
-        await RequireNamesAsync(cli, ct);
+        await KubeServicesAsync(cli, ct); // checks the daemon's version
         return new StackState { Gateway = await RouteClient.GatewayPortsAsync(cli, ct) };
     }
 
-    public async Task<StackState> CompareSecretsAsync(Invocation cli, StackPlan plan, CancellationToken ct) =>
-        this with { ChangedSecrets = await ChangedSecretsAsync(cli, plan.Secrets, Secrets, ct) };
+    public async Task<StackState> CompareSecretsAsync(Invocation cli, StackPlan plan, CancellationToken ct)
+    {
+        var changed = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
+        foreach (var planned in plan.Secrets)
+            if (planned.Request is { } desired
+                && Secrets.FirstOrDefault(secret => secret.Spec.Name == planned.Name) is { } current
+                && !await HasSameDataAsync(cli, current, desired, ct))
+                changed.Add(planned.Name);
+        return this with { ChangedSecrets = changed.ToImmutable() };
+    }
 
-    /// <summary>Returns an empty list from daemons before version 0.3, which have no service names.</summary>
+    /// <summary>Lists the Kubernetes Services. Empty for a daemon before version 0.3, which lacks them.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> TryListNamesAsync(
         Invocation cli, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
         () => cli.Api.ListVisibleServiceNamesAsync(filters, ct),
@@ -88,25 +97,14 @@ internal sealed record StackState
         ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {cli.Address}",
         "Upgrade swarmnet on all nodes.");
 
-    /// <summary>Versions before 0.3 lack this route, and would also ignore the pod of a service.</summary>
-    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation cli, CancellationToken ct) =>
+    /// <summary>Throws for a daemon before 0.3, which lacks this route and would ignore a service's pod.</summary>
+    private static async Task<IReadOnlyList<ServiceNameDto>> KubeServicesAsync(Invocation cli, CancellationToken ct) =>
         await OptionalCall.TryAsync(() => cli.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
         ?? throw DaemonTooOld(cli);
 
-    private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(
+    private static async Task<IReadOnlyList<TaskFileDto>> ListIfPlannedAsync(
         Invocation cli, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
         planned.IsEmpty ? [] : await cli.Api.ListFilesAsync(kind, null, ct);
-
-    private static async Task<IReadOnlySet<string>> ChangedSecretsAsync(
-        Invocation cli, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
-    {
-        var changed = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
-        foreach (var file in planned)
-            if (file.Request is { } desired && secrets.FirstOrDefault(item => item.Spec.Name == file.Name) is { } secret
-                && !await HasSameDataAsync(cli, secret, desired, ct))
-                changed.Add(file.Name);
-        return changed.ToImmutable();
-    }
 
     /// <summary>The API never returns secret data, so this sends a no-op update, which fails for other data.</summary>
     public static async Task<bool> HasSameDataAsync(
@@ -115,7 +113,7 @@ internal sealed record StackState
         if ((desired.Driver ?? secret.Spec.Driver) is not null)
             return desired.Driver?.Name == secret.Spec.Driver?.Name
                 && StackChanges.IsSame(desired.Driver?.Options, secret.Spec.Driver?.Options);
-        // The update below cannot compare empty data, which the daemon treats as omitted. An empty secret has a label.
+        // The update cannot compare empty data, which the daemon treats as omitted. So the allow-empty label decides.
         if (desired.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;
         var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = desired.Data };

@@ -2,10 +2,10 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.WebUi;
 
+/// <summary>Creates, lists and revokes the web UI's access tokens (<see cref="PageTokenDto"/>).</summary>
 internal static class WebUiCommand
 {
-    public static CliCommand Build() => new(
-        "ui", "Open the cluster's web UI in a browser.", RunAsync)
+    public static CliCommand Build() => new("ui", "Open the cluster's web UI in a browser.", RunAsync)
     {
         Examples =
         [
@@ -46,7 +46,7 @@ internal static class WebUiCommand
     private static async Task ListAsync(Invocation cli, CancellationToken ct) => new ListView<PageTokenDto>(
         [
             new("ID", "ID", token => token.Id),
-            new("May", "MAY", token => token.LooksOnly ? "look" : "change"),
+            new("May", "MAY", token => token.LooksOnly ? "look" : "change"), // permission: read-only or read-write
             new("CreatedAt", "CREATED", token => Ages.Ago(token.CreatedAt, cli.Now)),
             new("ExpiresAt", "ENDS IN", token => Ages.Describe(token.ExpiresAt - cli.Now).ToLowerInvariant()),
         ], ["ID", "May", "CreatedAt", "ExpiresAt"])

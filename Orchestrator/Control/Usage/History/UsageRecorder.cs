@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Aggregates the leader's usage snapshots into 10 s time buckets, with one row per time series.</summary>
+/// <summary>Aggregates the leader's usage snapshots into one frame per 10 s step, with a row per time series.</summary>
 /// <param name="since">where the stored history ends; deployments and OOM kills after it are yet to be recorded</param>
 public sealed class UsageRecorder(DateTimeOffset since)
 {
@@ -21,17 +21,17 @@ public sealed class UsageRecorder(DateTimeOffset since)
     private readonly Dictionary<NodeId, MetricAccumulator> _nodes = [];
     private readonly List<HistoryRow> _rows = [];
     private DateTimeOffset _since = since;
-    private long? _bucketStart;
+    private long? _stepStart;
     private object? _servicesAtSelection;
     private int _samplesUntilSelection;
 
     public int ServiceLimit { get; init; } = MaxServices;
 
-    /// <summary>Closes and returns the current time bucket, if <paramref name="now"/> is outside it.</summary>
-    /// <returns>its start in Unix seconds and its rows, sorted by key and valid until the next call; or null</returns>
+    /// <summary>Ends the current step and returns its frame, if <paramref name="now"/> is outside that step.</summary>
+    /// <returns>the start in Unix seconds and the rows, sorted by key and valid until the next call; or null</returns>
     public (long Start, List<HistoryRow> Rows)? TakeFrame(DateTimeOffset now)
     {
-        if (_bucketStart is not { } start || start == BucketStartOf(now))
+        if (_stepStart is not { } start || start == StepStartOf(now))
             return null;
         _rows.Clear();
         foreach (var series in _services.Values)
@@ -40,7 +40,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
             _rows.Add(sums.ToRow(HistoryRow.KeyOf(node)));
         _rows.Sort(static (a, b) => a.Key.CompareTo(b.Key));
         _nodes.Clear();
-        _bucketStart = null;
+        _stepStart = null;
         return (start, _rows);
     }
 
@@ -49,7 +49,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
     {
         if (usage.Nodes.Count == 0)
             return;
-        _bucketStart = BucketStartOf(now);
+        _stepStart = StepStartOf(now);
         SelectServices(state);
         foreach (var node in usage.Nodes.Values)
             foreach (var task in node.Report.Tasks)
@@ -66,7 +66,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
         _since = now;
     }
 
-    private static long BucketStartOf(DateTimeOffset time) =>
+    private static long StepStartOf(DateTimeOffset time) =>
         HistoryTier.Floor(time.ToUnixTimeSeconds(), HistoryTier.Finest.Step);
 
     private void SampleNode(NodeId node, StateSnapshot state, UsageReport? report)

@@ -10,7 +10,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record ServiceTask : IStoreObject
 {
-    /// <summary>The compiler's error for code that would stop a task without a cause.</summary>
+    /// <summary>The compile error for code that stops a task directly, bypassing StopPermit's checks.</summary>
     private const string UsePermit = "Only StopPermit stops, evicts or suspends a task";
 
     // Packed: a manager holds up to a million tasks, and copies one at each change.
@@ -156,8 +156,6 @@ public sealed record ServiceTask : IStoreObject
 }
 
 /// <summary>Identifies a replica. Tasks of the same service and slot replace each other.</summary>
-/// <param name="Run">the job's run number; 0 for a service</param>
-/// <param name="Number">from 1; 0 when the node is the slot</param>
 public readonly record struct TaskSlot(ulong Run, int Number, NodeId? Node);
 
 [MessagePackObject]
@@ -169,11 +167,10 @@ public sealed record TaskAllocation
     /// <summary>The port chosen from each host-mode port range.</summary>
     [Key(1)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
-    /// <summary>The tasks whose network or volumes it shares, one for each <see cref="Dependency"/>.</summary>
+    /// <summary>The tasks on its node whose network or volumes it shares, one per <see cref="Dependency"/>.</summary>
     [Key(2)] public ImmutableArray<SharedTask> Shared { get; init; } = [];
 }
 
-/// <summary>A task whose network or volumes another task on its node shares.</summary>
 [MessagePackObject]
 public sealed record SharedTask
 {
@@ -204,7 +201,7 @@ public sealed record Eviction
     /// <summary>Caused by a drain. If the drain ends before the task has moved, the task stays.</summary>
     [Key(4)] public bool IsDrain { get; init; }
 
-    /// <summary>Unknown if <see cref="IsGraceful"/>, and until all managers run version 0.5.</summary>
+    /// <summary>Read <see cref="Cause"/> instead. Not set if graceful, or until all managers run version 0.5.</summary>
     [Key(5)] public StopCause StoredCause { get; init; }
 
     public StopCause Cause => StoredCause == StopCause.Unknown ? LegacyMessages.CauseOf(this) : StoredCause;
@@ -221,7 +218,7 @@ public sealed record RestartRecord
     /// <summary>The replacement is prepared at once but not started before this moment.</summary>
     [Key(1)] public DateTimeOffset NotBefore { get; init; }
 
-    /// <summary>The slot's consecutive restarts without a stable run. A move keeps the count.</summary>
+    /// <summary>For backoff: the slot's consecutive restarts without a stable run. A move keeps the count.</summary>
     [Key(2)] public int Failures { get; init; }
 
     /// <summary>The restarts that count against the policy's attempts, within its window, newest last.</summary>
@@ -230,7 +227,7 @@ public sealed record RestartRecord
     /// <summary>When a new task of the slot last failed while an update was under way; null when none did.</summary>
     [Key(4)] public DateTimeOffset? UpdateFailedAt { get; init; }
 
-    /// <summary>The slot's earlier failed tasks in this job run; 0 for other services.</summary>
+    /// <summary>For jobs: how many of the slot's tasks have failed earlier in this run. 0 for services.</summary>
     [Key(5)] public int Failed { get; init; }
 
     /// <summary>In an ordered service: the replaced task was still waiting for the lower slots.</summary>

@@ -17,6 +17,7 @@ internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, stri
 
 /// <summary>Finds the node of a container or exec instance. Checks the cache and the cluster state, which has the
 /// containers of tasks and standalone (<c>docker run</c>) containers, and then queries the engines.</summary>
+/// <remarks>An <see cref="EngineView"/> is the set of Docker engines that the request may reach.</remarks>
 internal static class ContainerLocator
 {
     private const int ShortIdLength = 12;
@@ -28,11 +29,11 @@ internal static class ContainerLocator
         text = text.TrimStart('/');
         if (!view.IsCluster)
             return view.Engines is [var local] ? new(view, local, text) : throw ApiException.Missing(notFound);
-        if (text.Split('/', 2) is not [var prefix, var name])
+        if (text.Split('/', 2) is not [var nodeOrContainer, var name])
             return await SearchAsync(view, text, notFound, ct);
-        return view.Find(prefix) is { } engine
-            ? new(view, engine, name)
-            : await SearchAsync(view, prefix, notFound, ct) with { Id = text };
+        return view.Find(hostnameOrId: nodeOrContainer) is { } nodeEngine
+            ? new(view, nodeEngine, name)
+            : await SearchAsync(view, nodeOrContainer, notFound, ct) with { Id = text };
     }
 
     public static async Task<NodeEngine> FindExecAsync(EngineView view, HttpContext http)
@@ -41,15 +42,15 @@ internal static class ContainerLocator
         var notFound = $"No such exec instance: {id}";
         if (!view.IsCluster)
             return view.Engines is [var local] ? local : throw ApiException.Missing(notFound);
-        if (view.Of(view.Clients.CachedNode(id)) is { } known)
-            return known;
+        if (view.Of(view.Clients.CachedNode(id)) is { } cachedEngine)
+            return cachedEngine;
         var results = await view.SearchAsync(
             engine => engine.FindAsync($"/exec/{Uri.EscapeDataString(id)}/json", ct), ct);
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(notFound);
     }
 
-    /// <summary>Remembers whether the node has a container of this name that is not in the cluster state. The answer is
-    /// needed if the node becomes unreachable.</summary>
+    /// <summary>Records whether the node has a container of this name that is not in the cluster state.
+    /// <see cref="RequireUnambiguousName"/> needs this if the node becomes unreachable.</summary>
     public static void RecordName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
@@ -59,8 +60,8 @@ internal static class ContainerLocator
     private static async Task<LocatedContainer> SearchAsync(
         EngineView view, string text, string notFound, CancellationToken ct)
     {
-        if (view.Of(view.Clients.CachedNode(text) ?? NodeInState(view.Manager!.Store.Current, text)) is { } known)
-            return new(view, known, text);
+        if (view.Of(view.Clients.CachedNode(text) ?? NodeInState(view.Manager!.Store.Current, text)) is { } knownEngine)
+            return new(view, knownEngine, text);
         var results = await view.SearchAsync(engine => InspectAsync(view, engine, text, ct), ct);
         // If the state has this name on an unreachable node, do not fall back to a container on another node.
         if (view.Manager!.Store.Current.Named(StoredKinds.Standalones, text) is { ContainerId.Length: > 0 } record
@@ -95,14 +96,14 @@ internal static class ContainerLocator
         return container;
     }
 
-    /// <summary>Keeps an outage from making an ambiguous name look unique. A container that is not in the state was
-    /// created directly on an engine, so any node may have one of that name. A write therefore fails unless each down
-    /// node is known to have none.</summary>
+    /// <summary>Fails if an unreachable node was last seen with a container of the same name. If nothing is recorded
+    /// for a down node, a write fails too, unless the name is in the cluster state. Other containers were created
+    /// directly on an engine, so any node may have one of that name.</summary>
     private static void RequireUnambiguousName(EngineView view, EngineResults<JsonNode> results, string name)
     {
-        var needsEvidence = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;
+        var failsIfUnknown = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;
         foreach (var (engine, _) in results.Unreachable)
-            if (engine.ContainerNames.Existed(name) ?? (needsEvidence && engine.Node is { IsDown: true }))
+            if (engine.ContainerNames.Existed(name) ?? (failsIfUnknown && engine.Node is { IsDown: true }))
                 throw ApiException.Conflict($"node {engine.Name} is unreachable, and may also have a container {name}: "
                     + $"for the reachable one, use {results.Found[0].Engine.Name}/{name}");
     }

@@ -6,7 +6,8 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.ServiceNames;
 
-/// <summary>Converts service names, the counterpart of Kubernetes Services, to and from DTOs. Pure.</summary>
+/// <summary>Converts a Kubernetes Service (<see cref="ServiceNameRecord"/>) to and from its DTO. Pure.</summary>
+/// <remarks>Its <c>Services</c> list the backends: <c>db</c> for all tasks, or <c>db.2</c> for one replica.</remarks>
 internal static class ServiceNameMapper
 {
     public static ServiceNameSpec FromDto(StateSnapshot state, ServiceNameSpecDto request)
@@ -36,31 +37,32 @@ internal static class ServiceNameMapper
             }),
             Headless = spec.Headless,
             PublishNotReady = spec.PublishNotReady,
-            BySource = spec.BySource,
+            BySource = spec.BySource, // session affinity by client IP
             ExternalName = spec.ExternalName ?? "",
         };
     }
 
-    public static ServiceNameDto ToDto(StateSnapshot state, ServiceNameRecord name)
+    public static ServiceNameDto ToDto(StateSnapshot state, ServiceNameRecord kubeService)
     {
-        var network = state.Network(name.Spec.Network)?.Spec;
-        var backends = ServiceNameBackends.Of(state, name).ToArray();
+        var spec = kubeService.Spec;
+        var network = state.Network(spec.Network)?.Spec;
+        var backends = ServiceNameBackends.Of(state, kubeService).ToArray();
         return new ServiceNameDto
         {
-            Id = name.Id,
-            Version = new ObjectVersionDto { Index = name.Meta.Version },
-            CreatedAt = name.Meta.CreatedAt,
-            UpdatedAt = name.Meta.UpdatedAt,
-            Namespace = Namespaces.FromStored(name.Namespace),
-            Spec = ToDto(name.Spec, network?.Name ?? name.Spec.Network.Value),
-            FullName = ClusterDomain.FullName(name.Spec.DnsName, name.Namespace),
-            Addresses = name.Address is not { } address ? []
+            Id = kubeService.Id,
+            Version = new ObjectVersionDto { Index = kubeService.Meta.Version },
+            CreatedAt = kubeService.Meta.CreatedAt,
+            UpdatedAt = kubeService.Meta.UpdatedAt,
+            Namespace = Namespaces.FromStored(kubeService.Namespace),
+            Spec = ToDto(spec, network?.Name ?? spec.Network.Value),
+            FullName = ClusterDomain.FullName(spec.DnsName, kubeService.Namespace),
+            Addresses = kubeService.Address is not { } address ? []
                 : network is { Ipv6: true } ? [address.Address, address.Address6]
                 : [address.Address],
             ReadyTasks = backends.Sum(service => state.TasksOf(service.Id).Values.Count(
-                task => task.Status.IsServing && task.Desired <= TaskState.Complete && name.Spec.Services.Any(
-                    entry => SlotTargets.Includes(entry, state.NameOf(task))))),
-            Warnings = [.. Warnings(state, name, backends)],
+                task => task.Status.IsServing && task.Desired <= TaskState.Complete
+                    && spec.Services.Any(backend => SlotTargets.Includes(backend, state.NameOf(task))))),
+            Warnings = [.. Warnings(state, spec, backends)],
         };
     }
 
@@ -71,35 +73,32 @@ internal static class ServiceNameMapper
         Labels = spec.Labels,
         Network = network,
         Services = spec.Services,
-        Ports =
-        [
-            .. spec.Ports.Select(port => new ServiceNamePortDto
-            {
-                Name = Wire.OrNull(port.Name),
-                Protocol = ApiEnums.Of(port.Protocol),
-                Port = (uint)port.Port,
-                TargetPort = (uint)port.TargetPort,
-            }),
-        ],
+        Ports = [.. spec.Ports.Select(port => new ServiceNamePortDto
+        {
+            Name = Wire.OrNull(port.Name),
+            Protocol = ApiEnums.Of(port.Protocol),
+            Port = (uint)port.Port,
+            TargetPort = (uint)port.TargetPort,
+        })],
         Headless = spec.Headless,
         PublishNotReady = spec.PublishNotReady,
         BySource = spec.BySource,
         ExternalName = Wire.OrNull(spec.ExternalName),
     };
 
-    private static IEnumerable<string> Warnings(StateSnapshot state, ServiceNameRecord name, Service[] backends)
+    private static IEnumerable<string> Warnings(StateSnapshot state, ServiceNameSpec spec, Service[] backends)
     {
-        foreach (var listed in name.Spec.Services.Select(SlotTargets.ServiceOf).Distinct())
+        foreach (var listed in spec.Services.Select(SlotTargets.ServiceOf).Distinct())
             if (state.ServiceNamed(listed) is not { } service)
                 yield return $"there is no service {listed}; it gets traffic once it exists";
             else if (backends.All(backend => backend.Id != service.Id))
                 yield return $"service {listed} gets no traffic, because it is not on the name's network";
-        if (ServiceNameWrites.FindOlderNode(state, name.Spec) is { } older)
+        if (ServiceNameWrites.FindOlderNode(state, spec) is { } older)
             yield return $"node {older.Description.Hostname} runs an older version of swarmnet: its containers do not "
                 + "resolve the name, and it gets no new tasks on the name's network; upgrade it";
-        if (name.Spec is { Services.IsEmpty: true, ExternalName.Length: 0 })
+        if (spec is { Services.IsEmpty: true, ExternalName.Length: 0 })
             yield return "it lists no service, so it leads to no task";
-        if (name.Spec.Headless && name.Spec.Ports.Any(port => port.Port != port.TargetPort))
+        if (spec.Headless && spec.Ports.Any(port => port.Port != port.TargetPort))
             yield return "a headless name does not translate ports: clients must connect to the target port";
     }
 }

@@ -12,10 +12,8 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>
-/// Restores one object in a stack rollback, with the permission and validation of an ordinary write. The manager does
-/// this, since secrets and registry credentials must not reach the client. A service name is like a Kubernetes Service.
-/// </summary>
+/// <summary>Restores one object in a stack rollback, with the permission and validation of an ordinary write. The
+/// manager does this, since secrets and registry credentials must not reach the client.</summary>
 internal sealed class RestoreWrites(ManagerContext manager, StackRevision revision)
 {
     /// <returns>warnings</returns>
@@ -31,12 +29,12 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                     RequireToWrite(kind, name, state.ServiceNamed(name));
                     return new RollbackTarget(state, revision).Resolve(service.Spec);
                 }, service.RegistryAuth, ct);
-            case StackChangeDto.ServiceName:
-                var serviceName = Find(revision.ServiceNames, item => item.Name == name);
-                return await manager.CommitAsync(state => RestoreServiceName(state, serviceName), ct);
+            case StackChangeDto.ServiceName: // a Kubernetes Service
+                var kubeService = Find(revision.ServiceNames, item => item.Name == name);
+                return await manager.CommitAsync(state => RestoreKubeService(state, kubeService), ct);
             case StackChangeDto.Secret or StackChangeDto.Config:
-                var file = Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind);
-                await RestoreFileAsync(file, ct);
+                await RestoreSecretOrConfigAsync(
+                    Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind), ct);
                 return [];
             case StackChangeDto.Network:
                 RequireToWrite(kind, name, current: null);
@@ -48,8 +46,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                 var recorded = Find(revision.BackupPolicies, item => item.Volume == name);
                 var dto = BackupMapper.ToDto(
                     new RollbackTarget(manager.State, revision).Resolve(recorded), revision.Stack);
-                return await manager.CommitAsync(
-                    state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
+                return await manager.CommitAsync(state => new BackupWrites(manager, state, name).SetPolicy(dto), ct);
             default:
                 throw ApiException.Bad(
                     "kind: expected service, service-name, secret, config, network or backup-policy");
@@ -59,7 +56,8 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
     }
 
-    /// <summary>Services that swap domains would deadlock, so one first moves to a temporary URL path.</summary>
+    /// <summary>Only one service may own an ingress route (host and path). Services that swap routes would wait for
+    /// each other forever, so one of them first releases its routes by moving them to a temporary URL path.</summary>
     private async Task ReleaseSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
     {
         var state = manager.State;
@@ -83,18 +81,18 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         }
     }
 
-    private IEnumerable<Change> RestoreServiceName(StateSnapshot state, ServiceNameSpec recorded)
+    private IEnumerable<Change> RestoreKubeService(StateSnapshot state, ServiceNameSpec recorded)
     {
         var (current, now) = (state.Named(StoredKinds.ServiceNames, recorded.Name), manager.Time.GetUtcNow());
         RequireToWrite(StackChangeDto.ServiceName, recorded.Name, current);
         var spec = new RollbackTarget(state, revision).Resolve(recorded);
-        spec = ServiceNameMapper.FromDto(state, ServiceNameMapper.ToDto(spec, spec.Network.Value)); // validates the spec
+        spec = ServiceNameMapper.FromDto(state, ServiceNameMapper.ToDto(spec, spec.Network.Value)); // validates it
         if (current is not null)
         {
-            var handover = PortHandover.Of(state, current, spec, now);
-            if (!handover.IsEmpty)
+            var portMoves = PortHandover.Of(state, current, spec, now); // if it now selects another workload
+            if (!portMoves.IsEmpty)
                 manager.Require(new Permission(Verb.Update, "service"), "it is needed to move published ports");
-            return ServiceNameWrites.Update(state, current, spec, now).Concat(handover);
+            return ServiceNameWrites.Update(state, current, spec, now).Concat(portMoves);
         }
         return ServiceNameWrites.Create(state, new ServiceNameRecord
         {
@@ -102,7 +100,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         });
     }
 
-    private Task RestoreFileAsync(RecordedFile file, CancellationToken ct)
+    private Task RestoreSecretOrConfigAsync(RecordedFile file, CancellationToken ct)
     {
         var kind = file.IsSecret ? FileKind.Secret : FileKind.Config;
         var target = new RollbackTarget(manager.State, revision);

@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Leader.Images;
 internal sealed partial class ImageLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
-    private const int MaxJobsPerKind = 4;
+    private const int MaxParallelJobs = 4; // for copies, and again for prunes
     private const int MaxSources = 3;
 
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(250);
@@ -60,7 +60,7 @@ internal sealed partial class ImageLoop(
                 await attempt.Work; // an unexpected failure ends the loop
             if (desired.Contains(job))
                 continue;
-            if (IsDue(job, attempt))
+            if (HasBackoffElapsed(job, attempt))
                 jobs.Remove(job);
             else if (job.IsCopy)
                 attempt.Unneeded.TrySetResult();
@@ -75,11 +75,11 @@ internal sealed partial class ImageLoop(
     /// <summary>Jobs that have not run yet go first, then those that ended longest ago.</summary>
     private void StartDue(Dictionary<Job, Attempt> jobs, HashSet<Job> desired, CancellationToken ct)
     {
-        foreach (var kind in desired.GroupBy(job => job.IsCopy))
+        foreach (var group in desired.GroupBy(job => job.IsCopy))
         {
-            var running = jobs.Count(pair => pair.Key.IsCopy == kind.Key && !pair.Value.Work.IsCompleted);
-            var due = kind.Where(job => !jobs.TryGetValue(job, out var last) || IsDue(job, last))
-                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxJobsPerKind - running).ToList();
+            var running = jobs.Count(pair => pair.Key.IsCopy == group.Key && !pair.Value.Work.IsCompleted);
+            var due = group.Where(job => !jobs.TryGetValue(job, out var last) || HasBackoffElapsed(job, last))
+                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxParallelJobs - running).ToList();
             foreach (var job in due)
             {
                 var attempt = jobs[job] = new Attempt();
@@ -88,29 +88,32 @@ internal sealed partial class ImageLoop(
         }
     }
 
-    private bool IsDue(Job job, Attempt last) =>
+    private bool HasBackoffElapsed(Job job, Attempt last) =>
         last.Work.IsCompletedSuccessfully && time.GetElapsedTime(last.EndedAt) >= job.RetryDelay;
 
     private static HashSet<Job> JobsOf(StateSnapshot state)
     {
         var awaited = ImageCatalog.AwaitedByTasks(state).ToList(); // pushed images that tasks wait for
-        var failedPulls = state.Nodes.Values.Where(node => node.IsReady).SelectMany(node =>
-            PeerImage.RequestedBy(node.Description).Select(pull => new Job(node.Id, pull.Image, pull.Service)));
+        var awaitedCopies = awaited.Select(need => new Job(JobKind.CopyForTask, need.Node, need.Image));
+        var failedPulls = state.Nodes.Values.Where(node => node.IsReady).SelectMany(
+            node => PeerImage.RequestedBy(node.Description),
+            (node, pull) => new Job(JobKind.CopyAfterFailedPull, node.Id, pull.Image, pull.Service));
         // Pushed images that are left on only one node, or only in the cluster backup.
-        var replications = ImageCatalog.NeededReplications(state).Concat(ImageCatalog.NeededRestores(state)).Except(awaited)
-            .Select(need => new Job(need.Node, need.Image) { IsRedundant = true });
-        var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsGarbageCollection).Select(node => new Job(node.Id, ""));
-        return [.. awaited.Select(need => new Job(need.Node, need.Image)), .. failedPulls, .. replications, .. prunes];
+        var replications = ImageCatalog.NeededReplications(state).Concat(ImageCatalog.NeededRestores(state))
+            .Except(awaited).Select(need => new Job(JobKind.Replicate, need.Node, need.Image));
+        var prunes = state.Nodes.Values.Where(ImageCatalog.NeedsGarbageCollection)
+            .Select(node => new Job(JobKind.Prune, node.Id));
+        return [.. awaitedCopies, .. failedPulls, .. replications, .. prunes];
     }
 
     private async Task RunJobAsync(Job job, Attempt attempt, CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var work = job switch
+        var work = job.Kind switch
         {
-            { Service: { } service } => CopyFromPeerAsync(job.Node, new PeerImage(service, job.Image), stop.Token),
-            { IsCopy: true } => CopyPushedAsync(job.Node, job.Image, stop.Token),
-            _ => PruneAsync(job.Node, stop.Token),
+            JobKind.Prune => PruneAsync(job.Node, stop.Token),
+            JobKind.CopyAfterFailedPull => CopyFromPeerAsync(job.Node, new(job.Service!.Value, job.Image), stop.Token),
+            _ => CopyPushedAsync(job.Node, job.Image, stop.Token),
         };
         if (await Task.WhenAny(work, attempt.Unneeded.Task) != work)
             await stop.CancelAsync();
@@ -125,6 +128,7 @@ internal sealed partial class ImageLoop(
         attempt.EndedAt = time.GetTimestamp();
     }
 
+    /// <summary>Copies a registry image from a node that ran it. The target stores it under a local tag.</summary>
     private async Task CopyFromPeerAsync(NodeId target, PeerImage image, CancellationToken ct)
     {
         var state = store.Current;
@@ -142,7 +146,7 @@ internal sealed partial class ImageLoop(
     {
         if (!PushedReference.TryParse(image, out var name))
         {
-            await RejectAsync(target, new() { Image = image }, "its name is not valid", ct);
+            await FailTasksAsync(target, new() { Image = image }, "its name is not valid", ct);
             return;
         }
         var state = store.Current;
@@ -179,10 +183,10 @@ internal sealed partial class ImageLoop(
                 return;
             reason = $"copying it from {source.Node.Description.Hostname} failed: {reply.Error}";
         }
-        await RejectAsync(target, import, reason, ct);
+        await FailTasksAsync(target, import, reason, ct);
     }
 
-    private async Task RejectAsync(NodeId target, ImageStreamRequest import, string reason, CancellationToken ct)
+    private async Task FailTasksAsync(NodeId target, ImageStreamRequest import, string reason, CancellationToken ct)
     {
         LogNotCopied(log, import.Image, target.Value, reason);
         await _nodes.RequestAsync(target, import with { Operation = ImageOperation.Reject, Reason = reason }, ct);
@@ -198,7 +202,7 @@ internal sealed partial class ImageLoop(
         {
             return;
         }
-        var request = new ImageStreamRequest { Operation = ImageOperation.Collect, MinAge = MinAge };
+        var request = new ImageStreamRequest { Operation = ImageOperation.Collect, MinAge = MinAge }; // image GC
         var state = store.Current;
         var reply = await _nodes.PruneAsync(
             node, request, [.. ImageCatalog.NeededImages(state), .. ImageCatalog.AwaitingDeployment(state)], ct);
@@ -224,15 +228,12 @@ internal sealed partial class ImageLoop(
         public long EndedAt { get; set; }
     }
 
-    /// <param name="Image">the image to copy to the node; empty to prune the node's images</param>
-    /// <param name="Service">set if this service's image failed to pull, and must come from a node that ran it</param>
-    private sealed record Job(NodeId Node, string Image, ServiceId? Service = null)
+    private enum JobKind { CopyForTask, CopyAfterFailedPull, Replicate, Prune }
+
+    private sealed record Job(JobKind Kind, NodeId Node, string Image = "", ServiceId? Service = null)
     {
-        public bool IsCopy => Image.Length > 0;
+        public bool IsCopy => Kind != JobKind.Prune;
 
-        /// <summary>The copy is only for redundancy: no task waits for it.</summary>
-        public bool IsRedundant { get; init; }
-
-        public TimeSpan RetryDelay => IsCopy && !IsRedundant ? CopyBackoff : SlowBackoff;
+        public TimeSpan RetryDelay => Kind is JobKind.Replicate or JobKind.Prune ? SlowBackoff : CopyBackoff;
     }
 }

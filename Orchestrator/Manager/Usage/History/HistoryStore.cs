@@ -6,41 +6,33 @@ using Orchestrator.Control.Usage.History;
 namespace Orchestrator.Manager.Usage.History;
 
 /// <summary>
-/// This manager's usage time series, stored at several resolutions. A frame is the unit of storage: the samples of all
-/// services and nodes for one time bucket. <c>start</c> is always the bucket's start in Unix seconds.
+/// This manager's usage time series, stored in segment files at several resolutions (tiers). A frame is the unit of
+/// storage: one row per service and node for one time step. <c>start</c> is always the step's start in Unix seconds.
 /// Thread-safe; readers do not wait for writers. A disk error is logged and leaves a gap, but is not thrown.
 /// </summary>
-internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
+internal sealed partial class HistoryStore(string directory, TimeProvider time, ILogger logger)
+    : IUsageTimelines, IDisposable
 {
-    /// <summary>Finest-resolution frames up to this size are written once a minute, to spare flash storage.</summary>
-    private const int MaxBufferedSamples = 256;
+    /// <summary>Frames of the finest tier up to this size are written once a minute, to spare flash storage.</summary>
+    private const int MaxBufferedRows = 256;
 
     private const int MaxBufferedFrames = 6;
 
     /// <summary>Twice the default of <c>--min-free-disk</c>, so that the history never causes disk pressure.</summary>
     private static readonly FreeSpaceThreshold MinFreeSpace = new(10, 2L << 30);
 
-    private readonly string _directory;
-    private readonly TimeProvider _time;
-    private readonly ILogger _logger;
-    private readonly Lazy<Dictionary<int, TierFiles>> _filesByStep;
+    private readonly Lazy<Dictionary<int, TierFiles>> _filesByStep = new(() => Load(directory, logger));
     private readonly Lock _writing = new();
     private volatile ImmutableDictionary<long, HistoryRow[]> _buffered = ImmutableDictionary<long, HistoryRow[]>.Empty;
     private volatile bool _isFailing;
     private volatile bool _isDisposed;
-
-    public HistoryStore(string directory, TimeProvider time, ILogger logger)
-    {
-        (_directory, _time, _logger) = (directory, time, logger);
-        _filesByStep = new(Load);
-    }
 
     public Func<string, DiskSpace?> MeasureDisk { private get; init; } = DiskSpace.Of;
 
     /// <summary>False while the last write has failed, or was skipped for lack of space.</summary>
     public bool IsWritable => !_isFailing;
 
-    private long Now => _time.GetUtcNow().ToUnixTimeSeconds();
+    private long Now => time.GetUtcNow().ToUnixTimeSeconds();
 
     public bool Has(HistoryTier tier, long start) =>
         Buffered(tier, start) is not null || _filesByStep.Value[tier.Step].SegmentWith(start) is not null;
@@ -50,7 +42,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         (tier == HistoryTier.Finest ? _buffered.Keys : []).Concat(_filesByStep.Value[tier.Step].FrameStarts);
 
     /// <summary>Stores a frame, unless one with that start exists.</summary>
-    /// <param name="rows">the samples, sorted by key; their checksums are set in place</param>
+    /// <param name="rows">sorted by key; their checksums are set in place</param>
     public void Append(HistoryTier tier, long start, Span<HistoryRow> rows)
     {
         foreach (ref var row in rows)
@@ -59,7 +51,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         {
             if (_isDisposed || rows.IsEmpty || start < 0 || Has(tier, start))
                 return;
-            if (tier == HistoryTier.Finest && rows.Length <= MaxBufferedSamples && _buffered.Count < MaxBufferedFrames)
+            if (tier == HistoryTier.Finest && rows.Length <= MaxBufferedRows && _buffered.Count < MaxBufferedFrames)
             {
                 _buffered = _buffered.Add(start, rows.ToArray());
                 return;
@@ -69,7 +61,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
     }
 
-    /// <summary>Replaces the list's content with the frame's samples. Drops samples with a wrong checksum.</summary>
+    /// <summary>Replaces the list's content with the frame's rows. Drops rows with a wrong checksum.</summary>
     public void ReadFrame(HistoryTier tier, long start, List<HistoryRow> rows)
     {
         rows.Clear();
@@ -83,7 +75,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
         catch (Exception e) when (IsDiskError(e))
         {
-            LogUnreadable(_logger, e.Message);
+            LogUnreadable(logger, e.Message);
             rows.Clear();
         }
     }
@@ -101,24 +93,24 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     {
         var tier = HistoryTier.All.Last(tier => step % tier.Step == 0);
         var first = HistoryTier.Floor(from, step);
-        var (rows, parts) = (ImmutableArray.CreateBuilder<HistoryRow?>(), new List<HistoryRow>());
-        var (position, now) = (0, Now);
+        var (rows, rowsInStep) = (ImmutableArray.CreateBuilder<HistoryRow?>(), new List<HistoryRow>());
+        var (searchHint, now) = (0, Now); // a key has about the same row index in adjacent frames
         for (var start = first; start < until; start += step)
         {
-            parts.Clear();
+            rowsInStep.Clear();
             Collect(tier, start, start + step);
-            rows.Add(parts.Count == 0 ? null : HistoryRow.Merge(CollectionsMarshal.AsSpan(parts)));
+            rows.Add(rowsInStep.Count == 0 ? null : HistoryRow.Merge(CollectionsMarshal.AsSpan(rowsInStep)));
         }
         return new(first, step, rows.DrainToImmutable());
 
-        // The newest buckets are not downsampled yet, so a missing frame is read from a finer resolution.
+        // The newest steps are not downsampled yet, so a missing frame is read from a finer tier.
         void Collect(HistoryTier source, long begin, long end)
         {
             for (var start = begin; start < end; start += source.Step)
             {
                 var isStored = Has(source, start);
-                if (isStored && Find(source, start, key, ref position) is { } row)
-                    parts.Add(row);
+                if (isStored && Find(source, start, key, ref searchHint) is { } row)
+                    rowsInStep.Add(row);
                 if (!isStored && source.Finer is { } finer && now - start < finer.Retention + source.Step)
                     Collect(finer, start, start + source.Step);
             }
@@ -150,7 +142,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     private HistoryRow[]? Buffered(HistoryTier tier, long start) =>
         tier == HistoryTier.Finest ? _buffered.GetValueOrDefault(start) : null;
 
-    private HistoryRow? Find(HistoryTier tier, long start, ulong key, ref int position)
+    private HistoryRow? Find(HistoryTier tier, long start, ulong key, ref int searchHint)
     {
         if (Buffered(tier, start) is { } rows)
         {
@@ -159,11 +151,11 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
         try
         {
-            return _filesByStep.Value[tier.Step].SegmentWith(start)?.Find(start, key, ref position);
+            return _filesByStep.Value[tier.Step].SegmentWith(start)?.Find(start, key, ref searchHint);
         }
         catch (Exception e) when (IsDiskError(e))
         {
-            LogUnreadable(_logger, e.Message);
+            LogUnreadable(logger, e.Message);
             return null;
         }
     }
@@ -179,27 +171,27 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     {
         try
         {
-            if (MeasureDisk(Path.GetDirectoryName(_directory)!) is { } disk
+            if (MeasureDisk(Path.GetDirectoryName(directory)!) is { } disk
                 && disk.FreeBytes < MinFreeSpace.BytesOf(disk.TotalBytes))
                 throw new IOException($"only {Amounts.OfBytes(disk.FreeBytes)} of disk space is free");
             var files = _filesByStep.Value[tier.Step];
             files.Open(start).Append(start, rows);
             files.Trim(Now);
             if (_isFailing)
-                LogResumed(_logger);
+                LogResumed(logger);
             _isFailing = false;
         }
         catch (Exception e) when (IsDiskError(e))
         {
             if (!_isFailing)
-                LogPaused(_logger, _directory, e.Message);
+                LogPaused(logger, directory, e.Message);
             _isFailing = true;
         }
     }
 
-    private Dictionary<int, TierFiles> Load()
+    private static Dictionary<int, TierFiles> Load(string directory, ILogger logger)
     {
-        var tiers = HistoryTier.All.ToDictionary(tier => tier.Step, tier => new TierFiles(_directory, tier));
+        var tiers = HistoryTier.All.ToDictionary(tier => tier.Step, tier => new TierFiles(directory, tier));
         foreach (var files in tiers.Values)
             Try(() =>
             {
@@ -216,7 +208,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
             }
             catch (Exception e) when (IsDiskError(e))
             {
-                LogSkipped(_logger, e.Message);
+                LogSkipped(logger, e.Message);
             }
         }
     }

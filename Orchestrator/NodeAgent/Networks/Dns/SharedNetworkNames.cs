@@ -2,7 +2,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Gives each namespace its own DNS view of a network that namespaces share. An unqualified name never
 /// resolves to another namespace, so no service can capture the traffic of another team's service.</summary>
-internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
+internal sealed class SharedNetworkNames(DnsTable table, NetworkView networkState)
 {
     /// <summary>The suffix after <c>NAME.NAMESPACE</c>.</summary>
     internal const string Domain = "swarmnet.internal";
@@ -13,13 +13,13 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
     /// <summary>Builds the names that all clients can resolve. Call it before <see cref="ViewKeyOf"/>.</summary>
     public Dictionary<string, NamedAddresses> QualifiedNamesOn(RoutedNetwork network)
     {
-        var services = view.Services.Values.ToLookup(service => service.Namespace);
-        var tasks = view.Tasks.Values.ToLookup(task => task.IsStandalone ? network.Namespace : task.Namespace);
+        var services = networkState.Services.Values.ToLookup(service => service.Namespace);
+        var tasks = networkState.Tasks.Values.ToLookup(task => task.IsStandalone ? network.Namespace : task.Namespace);
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
         foreach (var ns in services.Select(group => group.Key).Union(tasks.Select(group => group.Key)))
         {
-            var local = _unqualified[(network.Id, ns)] = DnsTables.NamesOn(network, services[ns], tasks[ns]);
-            foreach (var (name, addresses) in local)
+            _unqualified[(network.Id, ns)] = DnsTables.NamesOn(network, services[ns], tasks[ns]);
+            foreach (var (name, addresses) in _unqualified[(network.Id, ns)])
                 names[$"{name}{SuffixOf(ns)}"] = addresses;
         }
         return names;
@@ -32,18 +32,19 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
     {
         if (!network.IsShared || ns is null)
             return network.Number;
-        if (_viewKeys.TryGetValue((network.Id, ns), out var number))
-            return number;
-        var (common, names) = (table.Networks[network.Number], _unqualified.GetValueOrDefault((network.Id, ns)) ?? []);
+        if (_viewKeys.TryGetValue((network.Id, ns), out var existingKey))
+            return existingKey;
+        var commonView = table.Networks[network.Number];
+        // The new view takes over the namespace's unqualified names, and adds all qualified names to them.
+        var names = _unqualified.GetValueOrDefault((network.Id, ns)) ?? [];
         var suffix = SuffixOf(ns);
-        // Reverse lookups return the IsTask names. Within the client's namespace, those must be the unqualified ones.
-        foreach (var (name, addresses) in common.Names)
-            names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
-                ? addresses with { IsTask = false }
-                : addresses;
-        number = _viewKeys[(network.Id, ns)] = -1 - _viewKeys.Count;
-        table.Networks[number] = common with { Names = names, Namespace = Namespaces.FromStored(ns) };
-        return number;
+        // IsTask marks the name for PTR records. Within the client's namespace, that must be the unqualified name.
+        foreach (var (name, entry) in commonView.Names)
+            names[name] = name.EndsWith(suffix, StringComparison.Ordinal) ? entry with { IsTask = false } : entry;
+        var key = -1 - _viewKeys.Count;
+        _viewKeys[(network.Id, ns)] = key;
+        table.Networks[key] = commonView with { Names = names, Namespace = Namespaces.FromStored(ns) };
+        return key;
     }
 
     private static string SuffixOf(string ns) => $".{Namespaces.FromStored(ns)}.{Domain}";

@@ -5,22 +5,23 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Backups;
 
-/// <summary>Warns if a deployment would remove or override a backup policy, or make backups unreadable.</summary>
+/// <summary>Warns if a deployment would remove or override a backup policy, or make backups unreadable. In the
+/// messages, "the files" are the Compose files or manifests that are being deployed.</summary>
 internal static class BackupConflicts
 {
     /// <exception cref="CliException">the deployment must not be sent</exception>
     public static async Task CheckAsync(
-        Invocation cli, StackPlan plan, StackState state, StackChanges changes, CancellationToken ct)
+        Invocation cli, StackPlan desired, StackState state, StackChanges changes, CancellationToken ct)
     {
-        if (!plan.Backups.IsEmpty)
+        if (!desired.Backups.IsEmpty)
             await cli.Api.RequireBackupFeatureAsync("a backup policy in a Compose file or a claim", ct);
-        if (!plan.Backups.IsEmpty && state.Backups is null)
+        if (!desired.Backups.IsEmpty && state.Backups is null)
             await cli.Api.ListBackupPoliciesAsync(ct); // reports the missing permission
         var stored = state.Backups ?? [];
-        var rotated = changes.Secrets.Where(file => file.Kind == FileChangeKind.Replace).Select(file => file.Name)
+        var rotated = changes.Secrets.Where(secret => secret.Kind == FileChangeKind.Replace).Select(item => item.Name)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        // A restic repository still needs its old password after the secret is rotated. That is an error if a stack
-        // declares the policy and it already has backups. Otherwise it is a warning.
+        // After its password secret is rotated, a restic repository can still be decrypted only with the old password.
+        // That is an error if a stack declares the policy and it already has backups. Otherwise it is a warning.
         var atRisk = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
         var declared = atRisk.Find(
             policy => policy.Stack is not null && policy.Status!.Any(status => status.LastBackup is not null));
@@ -34,13 +35,13 @@ internal static class BackupConflicts
             .. atRisk.Select(policy => $"{PasswordChange(policy)}: an existing repository needs restic key add first"),
             .. changes.Backups.SelectMany(change => WarningsOf(change, stored)),
             .. changes.RemovedBackups.Select(RemovalWarning),
-            .. changes.UndeclaredBackups.Select(policy => $"the backup policy of volume {policy.Volume} is no longer in "
+            .. changes.UndeclaredBackups.Select(item => $"the backup policy of volume {item.Volume} is no longer in "
                 + "the files, but stays in effect: remove it with --prune"),
         ];
         ServiceUpdateCalls.Warn(cli, warnings);
     }
 
-    public static string RemovalWarning(BackupPolicyDto policy) => AdviceFor(policy).Removed();
+    public static string RemovalWarning(BackupPolicyDto policy) => WarningTexts(policy).Removed();
 
     private static string PasswordChange(BackupPolicyDto policy) =>
         $"the files change secret {policy.Repository.PasswordSecret}, which opens the backups of {policy.Volume}";
@@ -58,12 +59,12 @@ internal static class BackupConflicts
         if (current.Stack is null)
             yield return $"the files replace the backup policy of volume {change.Volume}, which was set by a command "
                 + $"({string.Join("; ", change.Differences)})";
-        var next = change.Desired.Repository;
-        if (AdviceFor(current).MovedTo(next.Location, next.PasswordSecret) is { } moved)
-            yield return moved;
+        var newRepository = change.Desired.Repository;
+        if (WarningTexts(current).MovedTo(newRepository.Location, newRepository.PasswordSecret) is { } warning)
+            yield return warning;
     }
 
-    private static BackupAdvice AdviceFor(BackupPolicyDto policy)
+    private static BackupAdvice WarningTexts(BackupPolicyDto policy)
     {
         var repository = policy.Repository;
         return new(policy.Volume, repository.Location, repository.PasswordSecret)
