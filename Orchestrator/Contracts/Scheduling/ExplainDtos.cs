@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
+// Property names are released JSON fields, so they cannot change where they differ from the usual term.
 /// <summary>Explains a service's failing and pending tasks, and where its next task would be placed.</summary>
 public sealed record ServiceExplanationDto
 {
@@ -50,7 +51,7 @@ public sealed record FailingTaskDto
     [JsonPropertyName("TaskID")]
     public string? TaskId { get; set; }
 
-    /// <summary><c>web.2</c></summary>
+    /// <summary>Such as <c>web.2</c>.</summary>
     public string Name { get; set; } = "";
 
     /// <summary>The state of the slot's current task.</summary>
@@ -59,7 +60,7 @@ public sealed record FailingTaskDto
     /// <summary>The number of consecutive failures.</summary>
     public int Times { get; set; }
 
-    /// <summary>The time of the last failure.</summary>
+    /// <summary>The time of the last failure, not of the first.</summary>
     public DateTimeOffset? Since { get; set; }
 
     public string? Node { get; set; }
@@ -199,7 +200,7 @@ public sealed record PushedOutDto
 
     public string Name { get; set; } = "";
 
-    /// <summary>Tasks of lower priority, <c>web.1</c>.</summary>
+    /// <summary>Tasks of lower priority, such as <c>web.1</c>.</summary>
     public IReadOnlyList<string> Tasks { get; set; } = [];
 }
 
@@ -255,7 +256,7 @@ public sealed record FilterRefusalsDto
 
     public string Summary { get; set; } = "";
 
-    /// <summary>Describes the changes that trigger another scheduling attempt.</summary>
+    /// <summary>Describes the requeue events: the changes that trigger another scheduling attempt.</summary>
     public string Wakes { get; set; } = "";
 
     public IReadOnlyList<NodeVerdictDto> Shown { get; set; } = [];
@@ -292,7 +293,7 @@ public sealed record NodeScoreDto
     /// <summary>The number of violated soft constraints and soft affinities.</summary>
     public int UnmetWishes { get; set; }
 
-    /// <summary>For each spread preference, the number of the service's tasks in the node's group.</summary>
+    /// <summary>For each spread preference, the number of the service's tasks in the node's topology domain.</summary>
     public IReadOnlyList<int>? TasksInBranches { get; set; }
 
     public int TasksOfService { get; set; }

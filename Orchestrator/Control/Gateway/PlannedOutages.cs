@@ -5,22 +5,17 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>
-/// Finds the services that an update, drain, move or backup interrupts, so that proxies queue their requests. A crashed
-/// service may not recover soon, so its requests fail at once. A suspended task has its containers stopped for a
-/// backup, restore or move of its volumes. Pure.
-/// </summary>
+/// <summary>Finds the services that an update, drain, move or backup interrupts, so that proxies queue their requests.
+/// A crashed service may not recover soon, so its requests fail at once. Pure.</summary>
 public static class PlannedOutages
 {
     public static bool Interrupts(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values.Any(
         task => IsSuspendedOrResumed(task) || (IsStartingReplacement(task) && MayServeSoon(state, service, task)));
 
-    /// <summary>
-    /// Whether new TCP connections are queued, like HTTP requests. A queued connection waits until its client times
-    /// out. An unschedulable replacement therefore counts only during an update, which has a deadline and may free the
-    /// old task's resources. Services from before version 0.4, which lack the automatic update order, get no queueing:
-    /// their clients may rely on a refused connection.
-    /// </summary>
+    /// <summary>Whether new TCP connections are queued, like HTTP requests. A queued connection waits until its client
+    /// times out. An unschedulable replacement therefore counts only during an update, which has a deadline and may
+    /// free the old task's resources. Services created before version 0.4 get no queueing, because their clients may
+    /// rely on a refused connection. They are the services without <c>HasAutomaticOrder</c>.</summary>
     public static bool QueuesConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingReplacement(task)
             && task.Status.State != TaskState.Running && MayServeSoon(state, service, task)
@@ -34,10 +29,11 @@ public static class PlannedOutages
 
     private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
-    /// <summary>A resumed task counts too: it may be ready before it listens, and never reports listening.</summary>
+    /// <summary>A backup, restore or move suspends a task: it stops the task's containers. A resumed task may be ready
+    /// before it listens, and does not report when it listens again, so it counts for as long as it serves.</summary>
     private static bool IsSuspendedOrResumed(ServiceTask task) =>
         task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal()
-        && (task.Suspension is not null
+        && (task.Suspension is not null // requested now, whereas the status also keeps a past suspension
             || (task.Status.Suspension is not null && (task.Status.IsRestarting || task.Status.IsServing)));
 
     private static bool IsStartingReplacement(ServiceTask task)

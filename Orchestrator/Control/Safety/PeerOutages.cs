@@ -14,7 +14,7 @@ internal static class PeerOutages
     /// <summary>The timeout, counted from a peer's last progress towards recovery, or from a drain's start.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
 
-    /// <summary>Whether the task must keep running, because the peer was healthy before and can recover.</summary>
+    /// <summary>Whether the task must keep running, because the peer is updating, or down but recoverable.</summary>
     /// <param name="task">the task that is to stop; it belongs to another service of the same database</param>
     /// <param name="isServing">whether a task is ready, and is not stopped by the same decision</param>
     public static bool MustWaitFor(
@@ -22,15 +22,17 @@ internal static class PeerOutages
     {
         var tasks = state.TasksOf(peer.Id).Values.ToArray();
         var active = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete); // not being shut down
-        // A peer without a health check looks ready at once, so wait until the monitoring of its update has ended.
+        // The peer is up. Its new version may only look ready, if it has no health check, so its update must end first.
         if (Array.Find(active, t => isServing(t)) is { } ready)
             return IsReplacingTasks(state, peer) && ready.Revision == peer.TemplateRevision;
+        // The peer is down. Waiting helps only if it was healthy before, and can recover while the task runs.
         var onceHealthy = Array.FindAll(tasks, WasHealthy);
         var canRecover = onceHealthy.Length > 0 && !Array.Exists(active, t => CannotRecover(state, t, tasks));
         if (!canRecover || MayDeadlock(state, peer, onceHealthy, task))
             return false;
         if (Array.Exists(active, t => t.Suspension is not null))
             return true; // the backup, restore or move that suspended the task limits this wait
+        // A drain has its own timeout, so it waits even for a peer that an earlier drain stopped long ago.
         var isDrainRecent = NodeEviction.IsDrained(state, task) && now < (task.Eviction?.At ?? now) + MaxWait;
         return now < LastProgressOf(state, onceHealthy, active) + TimeoutOf(state, peer) || isDrainRecent;
     }
@@ -62,7 +64,7 @@ internal static class PeerOutages
 
     private static bool IsReplacingTasks(StateSnapshot state, Service peer) =>
         peer.UpdateStatus is { IsInProgress: true, From: { } from } && from != peer.TemplateRevision
-        && !UpdateGate.IsBlocked(state, peer);
+        && !UpdateGate.IsBlocked(state, peer); // the update does not wait for a job or for pruning
 
     /// <summary>When the peer last progressed towards recovery: the last change of a once healthy task or of its first
     /// replacement. Further restart attempts do not count.</summary>
@@ -90,10 +92,9 @@ internal static class PeerOutages
     private static bool HasCrashed(ServiceTask task) =>
         task.Status.State is TaskState.Failed or TaskState.Complete && TaskExits.CountsAsFailure(task);
 
-    /// <summary>The task will not be restarted, or is in a crash loop.</summary>
     private static bool CannotRecover(StateSnapshot state, ServiceTask active, ServiceTask[] tasks)
     {
-        if (Restarts.IsFinal(state, active)
+        if (Restarts.IsFinal(state, active) // it has ended, and will not be restarted
             || active.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
         // The failure count is not reset by a recovery, so it matters only if the latest task has crashed.

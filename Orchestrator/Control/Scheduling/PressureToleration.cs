@@ -6,7 +6,8 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Keeps new tasks off a node that is under memory or disk pressure. The exception is a task that replaces one
 /// of the node's own tasks, and fits on no other node.</summary>
-/// <remarks>Without that exception, a single node or a database's node could not restart or update its tasks.</remarks>
+/// <remarks>Without that exception, a single node or a database's node could not restart or update its tasks. Each
+/// group of identical pending tasks has its own instance of this class, as <c>group.Pressure</c>.</remarks>
 internal sealed class PressureToleration(StateSnapshot state, CandidateTable table)
 {
     /// <summary>Limits the search for a predecessor: a pending replacement may itself have been replaced.</summary>
@@ -36,7 +37,6 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
             "free memory on the node, or lower its --min-free-memory"),
     };
 
-    /// <param name="group">the scheduler's view of the nodes, for a group of tasks of one service</param>
     private bool Admits(TaskGroupContext group, Candidate candidate) =>
         group.TasksOn(candidate) < (_maxTasks ??= MaxTasksByNode(group)).GetValueOrDefault(candidate.Node.Key);
 
@@ -69,7 +69,7 @@ internal sealed class PressureToleration(StateSnapshot state, CandidateTable tab
     {
         foreach (var candidate in table.All)
             if (candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }
-                && NodeFilters.Static.PassAll(group, candidate)
+                && NodeFilters.Static.PassAll(group, candidate) // static filters read only the node's own properties
                 && NodeFilters.Capacity.PassAll(group, candidate) && NodeFilters.Group.PassAll(group, candidate))
                 return true;
         return false;

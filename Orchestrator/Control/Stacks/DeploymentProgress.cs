@@ -12,6 +12,7 @@ public static class DeploymentProgress
         var deployment = revision.Deployment!;
         var names = deployment.Services.ToHashSet(StringComparer.Ordinal);
         var statuses = new List<(string Name, RolloutStatus Status)>();
+        // Old services are pruned only after the new tasks have survived the update's monitor period.
         var prunes = deployment.Removals.Any(removal => removal.Table == Table.Services);
         var rollouts = new List<ServiceRollout>();
         foreach (var recorded in revision.Services.Where(item => names.Contains(item.Spec.Name)))
@@ -26,10 +27,10 @@ public static class DeploymentProgress
         statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, crashLoops))));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
-        // The worst stage wins. Within a stage, prefer a status that has a reason.
+        // Within the worst stage, prefer a status that has a reason.
         var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
-        // A deployment succeeds only after earlier migration jobs have ended. This does not apply to an external
-        // revision, which no deployment has recorded.
+        // A deployment succeeds only after earlier database migration jobs have ended. An external revision does not
+        // wait: it records changes made outside of stack deploy, such as by service update.
         if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
             && OneShots.EarlierMigration(context.State, revision) is { } migration)
             return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
@@ -52,7 +53,7 @@ public static class DeploymentProgress
         var status = rollout.Decide();
         if (status.Stage == RolloutStage.Pending && crashLoops.StatusOf(rollout) is { } crashes)
             return crashes with { RequeueAt = status.RequeueAt ?? crashes.RequeueAt };
-        // Another service still serves the pending HTTP routes, until this one has taken them over.
+        // HTTP routes that move here from another service must be cut over before this service counts as ready.
         return status.Stage == RolloutStage.Ready && !rollout.Service.PendingRoutes.IsEmpty
             ? RouteCutovers.StatusOf(rollout, context.Now)
             : status;

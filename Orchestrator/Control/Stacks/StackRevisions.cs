@@ -7,9 +7,10 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>The revision history of one stack, like that of a Helm release. Pure; one instance per decision.</summary>
-/// <remarks>A revision is open while a client is still sending its changes. It is external if other commands, such as
-/// <c>service update</c>, made its changes. It is untracked if it has no <c>Deployment</c> record, so that its outcome
-/// must be inferred from its services.</remarks>
+/// <remarks>A revision is a snapshot of the stack's objects. It is unfinished while a client is still sending changes.
+/// After that, its <c>Deployment</c> tracks the rollout, and the revision has succeeded once all services were ready.
+/// A revision without a <c>Deployment</c> is untracked: it counts as succeeded unless it is marked as failed. An
+/// external revision holds changes made outside a deployment, such as by <c>service update</c>.</remarks>
 /// <param name="state">the view of the stack's namespace</param>
 public sealed class StackRevisions(StateSnapshot state, string stack)
 {
@@ -26,18 +27,22 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     public StackRevision? Unfinished => Newest is { IsUnfinished: true } ? Newest : null;
 
-    /// <summary>The unfinished deployments. If there are several, they share no service and prune nothing.</summary>
+    /// <summary>The running deployments. If there are several, they share no service and prune nothing.</summary>
     public IEnumerable<StackRevision> Active => All.Where(revision => revision.Deployment is { IsActive: true });
 
     public StackRevision? LastSucceeded => All.LastOrDefault(rev => rev.HasSucceeded && !HasFailed(rev));
+
+    /// <summary>Unlike a revision's stored flags, also infers a failure from the current state of services.</summary>
+    public bool HasFailed(StackRevision revision) =>
+        revision.HasFailed || (IsNewestAndUntracked(revision) && Untracked.HasFailedUpdate(revision));
 
     /// <summary>The number of the revision to which a rollback returns by default; null if there is none.</summary>
     public ulong? DefaultRollbackTarget
     {
         get
         {
-            // Repeating the command continues an unfinished rollback, instead of undoing it.
-            if (Newest is { RollbackTo: { } target } last && (last.IsUnfinished || last.Deployment is { WasReady: false }))
+            // Repeating the command continues an incomplete rollback, instead of undoing it.
+            if (Newest is { RollbackTo: { } target } and ({ IsUnfinished: true } or { Deployment.WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
             return (earlier.FindLast(IsKnownGood) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
@@ -46,6 +51,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
 
     /// <summary>Whether other commands have changed the stack since its newest revision.</summary>
     public bool HasExternalChanges => Unfinished is null && DiffersFromCurrent(LastFinished);
+
+    private IEnumerable<StackRevision> Finished => All.Where(revision => !revision.IsUnfinished);
 
     private StackRevision? LastFinished => All.LastOrDefault(revision => !revision.IsUnfinished);
 
@@ -69,20 +76,17 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             left.Length == right.Length && left.Zip(right).All(pair => equals(pair.First, pair.Second));
     }
 
-    public bool HasFailed(StackRevision revision) =>
-        revision.HasFailed || (IsOutcomeInferred(revision) && Untracked.HasFailedUpdate(revision));
-
-    /// <summary>Fills the revision with the stack's current objects, except those that its deployment prunes.</summary>
+    /// <summary>Snapshots the stack's current objects into the revision, except those that it will prune.</summary>
     public StackRevision Record(StackRevision revision)
     {
         var current = Objects.RecordIn(revision, revision.Deployment?.Removals);
         return state.Format < Formats.Version05 ? current : DeployedImages.Record(current, LastFinished, All);
     }
 
-    /// <summary>The history without its open revision, plus a revision for any changes not yet recorded.</summary>
+    /// <summary>The history with inferred failures marked, and a new revision for any unrecorded changes.</summary>
     public List<StackRevision> WithCurrentState(DateTimeOffset now)
     {
-        var history = All.Where(rev => !rev.IsUnfinished).Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
+        var history = Finished.Select(rev => IsFailedOrStuck(rev) ? AsFailed(rev) : rev).ToList();
         if (!DiffersFromCurrent(LastFinished))
             return history;
         var current = Record(Unfinished ?? new StackRevision
@@ -95,12 +99,12 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return history;
 
         bool IsFailedOrStuck(StackRevision rev) =>
-            HasFailed(rev) || (IsOutcomeInferred(rev) && Untracked.HasStuckUpdate(rev, now));
+            HasFailed(rev) || (IsNewestAndUntracked(rev) && Untracked.HasStuckUpdate(rev, now));
 
         static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
     }
 
-    /// <summary>Opens a revision for a client that sends changes one by one. A repeated command continues it.</summary>
+    /// <summary>Starts a revision for a client that sends changes one by one. A repeated command resumes it.</summary>
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
@@ -110,27 +114,27 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return Store([.. history, request with { Number = NumberAfter(history), IsUnfinished = true }]);
     }
 
-    /// <summary>Closes the revision after the client's last change. Without changes, no revision is stored.</summary>
+    /// <summary>Finishes the revision after the client's last change. Without changes, no revision is stored.</summary>
     /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Finish(StackRevision request)
     {
-        // The rollback's revision is no longer open, because another command has begun since.
+        // Another command has begun since this rollback did, and has ended the rollback's revision.
         if (request.RollbackTo is not null && Unfinished?.RollbackTo != request.RollbackTo)
             return [];
-        var history = All.Where(rev => !rev.IsUnfinished).ToList();
+        var history = Finished.ToList();
         var current = Record(Unfinished ?? request with { Number = NumberAfter(history) });
         if (!HaveSameObjects(LastFinished ?? new() { Stack = stack }, current))
-            history.Add(WithDeploymentRecord(current));
+            history.Add(WithRolloutTracking(current));
         else if (history.Count > 0 && IsRetry(history[^1]))
-            history[^1] = WithDeploymentRecord(history[^1] with { HasFailed = false, Services = current.Services });
+            history[^1] = WithRolloutTracking(history[^1] with { HasFailed = false, Services = current.Services });
         return Store(history);
 
-        // The same specs were applied again after an unsuccessful attempt, so its revision is reused.
+        // After an unsuccessful deployment, the same specs were written again: a service's own revision has changed.
         bool IsRetry(StackRevision last) => last.Deployment is not { WasReady: true }
-            && last.Services.Zip(current.Services).Any(pair => pair.First.Revision != pair.Second.Revision);
+            && last.Services.Zip(current.Services).Any(service => service.First.Revision != service.Second.Revision);
 
-        // Version 0.4 has no deployment records.
-        StackRevision WithDeploymentRecord(StackRevision revision) => state.Format < Formats.Version05
+        // Version 0.4 cannot store a Deployment, so its revisions stay untracked.
+        StackRevision WithRolloutTracking(StackRevision revision) => state.Format < Formats.Version05
             ? revision
             : DeploymentLifecycle.WithDeployment(
                 revision, history.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
@@ -150,7 +154,7 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
             state, stack, [.. All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number)]));
     }
 
-    /// <summary>Possible rollback targets and running deployments are kept, however many deployments fail.</summary>
+    /// <summary>Keeps the newest revisions, and also possible rollback targets and running deployments.</summary>
     private List<StackRevision> WithoutExpired(List<StackRevision> revisions)
     {
         ulong?[] rollbackTargets =
@@ -165,8 +169,8 @@ public sealed class StackRevisions(StateSnapshot state, string stack)
         return revisions.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
     }
 
-    /// <summary>Only the newest revision's outcome can be inferred from the current state of the services.</summary>
-    private bool IsOutcomeInferred(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
+    /// <summary>The current state of the services reveals the outcome of only the newest revision.</summary>
+    private bool IsNewestAndUntracked(StackRevision rev) => rev.Deployment is null && rev.Number == Newest?.Number;
 
     /// <summary>The revision succeeded, and has no service version left over from an unsuccessful deployment.</summary>
     private bool IsKnownGood(StackRevision revision)

@@ -2,16 +2,16 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Builds claims: the keys of the store's secondary index. Each maps to the object that owns it.</summary>
-/// <remarks>Claims on addresses, ports and node numbers are unique constraints: a transaction that takes a used one is
-/// rejected. Claims that end in their owner's key never conflict. They record references, and are looked up by the
-/// prefixes that the <c>On…</c> methods return.</remarks>
+/// <summary>Builds the keys of the store's secondary index. Each key maps to the object that owns it.</summary>
+/// <remarks>Keys for addresses, ports and node numbers are unique constraints: a transaction that takes a used one is
+/// rejected. Keys that record a reference end in their owner's key, so they never conflict. Each <c>OnX</c>
+/// method returns the key prefix under which all references to one X are found.</remarks>
 public static class IndexKey
 {
     private static readonly ReferenceKind[] IndexedKinds =
         [.. SpecReferences.Kinds.Where(kind => PrefixOf("", kind, "") is not null)];
 
-    public static string Node(int number) => $"node/{number}";
+    public static string Node(int number) => $"node/{number}"; // the node's number in overlay networks
 
     public static string Port(PortConfig port) => Port(port.Protocol, port.Published);
 
@@ -33,7 +33,7 @@ public static class IndexKey
     /// <param name="ns">the namespace in its stored form: empty for the default one</param>
     public static string OnSharedService(string ns, string nameOrId) => $"source/{ns}/{nameOrId.ToLowerInvariant()}/";
 
-    /// <summary>The prefix for the services and revisions that wait for this service.</summary>
+    /// <summary>The prefix for the services and revisions that depend on this service (depends_on).</summary>
     /// <inheritdoc cref="OnSharedService"/>
     public static string OnDependency(string ns, string nameOrId) => $"awaited/{ns}/{nameOrId.ToLowerInvariant()}/";
 
@@ -43,7 +43,7 @@ public static class IndexKey
     /// <summary>Maps the digest of a certificate or token to its user.</summary>
     public static string Credential(string digest) => $"credential/{digest}";
 
-    /// <summary>The prefix of the claims that block the object's deletion; null for kinds without any.</summary>
+    /// <summary>The prefix of the keys that block the object's deletion; null for kinds without any.</summary>
     internal static string? DeletionBlockingPrefixOf(IStoreObject value) => value switch
     {
         SwarmNetwork network => OnNetwork(network.Id),
@@ -99,16 +99,16 @@ public static class IndexKey
             yield return Port(port);
         foreach (var key in RouteIndex.IndexKeysOf(service).Concat(RouteIndexKeys.Of(service)))
             yield return key;
-        foreach (var key in FeatureIndex.IndexKeysOf(service))
+        foreach (var key in FeatureIndex.IndexKeysOf(service)) // lets controllers find services by feature
             yield return key;
     }
 
-    /// <summary>Revisions outlive their service, so these claims also find dependents that are being removed.</summary>
+    /// <summary>Revisions outlive their service, so these keys also find dependents that are being removed.</summary>
     private static IEnumerable<string> OfRevision(ServiceRevision revision)
     {
         var keys = OfReferences(revision.Spec, ReferenceKind.SharedService, revision.Key)
             .Concat(OfReferences(revision.Spec, ReferenceKind.Dependency, revision.Key));
-        if (revision.DeferredStop is { } stop)
+        if (revision.DeferredStop is { } stop) // a removed service keeps its addresses until its dependents stop
             keys = keys.Concat(OfAddresses(stop.VirtualAddresses.AddRange(stop.PrimaryAddresses)));
         return FeatureIndex.IndexKeyOf(revision) is { } feature ? keys.Append(feature) : keys;
     }
@@ -144,7 +144,7 @@ public static class IndexKey
     }
 }
 
-/// <summary>The index of claims, copied on write while a transaction is applied.</summary>
+/// <summary>The secondary index, copied on write while a transaction is applied.</summary>
 internal sealed class IndexBuilder(SortedMap<string> keys)
 {
     private SortedMapBuilder<string>? _keys;
@@ -156,10 +156,10 @@ internal sealed class IndexBuilder(SortedMap<string> keys)
     public bool HasAny(string prefix) => ToImmutable().StartingWith(prefix).Any();
 
     /// <param name="old">the stored object; null if it is new</param>
-    /// <returns>a claim that another object holds; null on success</returns>
+    /// <returns>a key that another object holds; null on success</returns>
     public string? Replace(IStoreObject? old, IStoreObject value)
     {
-        // Fast path: tasks change most often, but their claims rarely do.
+        // Fast path: tasks change most often, but their index keys rarely do.
         if (value is ServiceTask task && HaveSameKeys(old as ServiceTask, task))
             return null;
         if (old is not null)

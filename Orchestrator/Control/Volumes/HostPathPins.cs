@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A pin keeps a service on the node that has the files of its relative bind mounts, like a required node
-/// affinity. Until a task has run there, the pin is unconfirmed and the node may be a guess. Pins are stored in
-/// <see cref="PlacementRecord"/>s. Pure.</summary>
+/// affinity. Until a task has run there, the pin is unconfirmed: its node may be a guess, with alternative nodes to try
+/// next. A pin without paths only makes a service start on the same node as a pinned service. Pure.</summary>
 public static class HostPathPins
 {
     public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
@@ -23,7 +23,7 @@ public static class HostPathPins
         return paths.IsEmpty ? null : pin with { Paths = paths };
     }
 
-    /// <summary>All host paths that the spec mounts, pinned or not.</summary>
+    /// <summary>The sources of all bind mounts of the spec, pinned or not.</summary>
     public static IEnumerable<ProjectPath> HostPathsOf(ServiceSpec spec) =>
         from mount in spec.Template.AllMounts()
         group mount by MountPaths.HostPathOf(mount) into mounts
@@ -50,7 +50,6 @@ public static class HostPathPins
         return group;
     }
 
-    /// <summary>Whether one pin has a writable path that overlaps a path of the other.</summary>
     public static bool ShareData(HostPathPin left, HostPathPin right) =>
         left.Paths.Any(path => path.IsWritable && right.Overlaps(path.Source))
         || right.Paths.Any(path => path.IsWritable && left.Overlaps(path.Source));
@@ -78,20 +77,14 @@ public static class HostPathPins
             return;
         if (VolumeMounts.HasRun(task))
         {
-            // A pin without paths only chooses the node for the first start, so it is dropped now.
             // A confirmed pin changes only with volume failover, where it follows the task to its new node.
-            if (pin.Paths.IsEmpty)
+            if (pin.Paths.IsEmpty) // needed only for the first start
                 changed[record.Key] = record with { Pin = null };
             else if (Of(state, spec) is not null
                 && (!pin.IsConfirmed || VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never))
                 changed[record.Key] = record with { Pin = pin.ConfirmedOn(node) };
-            return;
         }
-        var isPathMissing = task.Status.State == TaskState.Rejected && id == pin.NodeId
-            && pin.Paths.Any(path => task.Status.CannotMount(path.Source));
-        if (!isPathMissing)
-            return;
-        if (pin.Alternatives.Select(state.Node).FirstOrDefault(other => other is { IsSchedulable: true }) is { } next)
+        else if (IsRejectedForMissingPath(task, pin) && NextNodeToTry(state, pin) is { } next)
         {
             var records = RecordsIn(state, spec.Namespace).Select(WithPendingChange);
             MovePins(WithRecordsSharingData([record], records), id, next, changed);
@@ -100,6 +93,13 @@ public static class HostPathPins
         PlacementRecord WithPendingChange(PlacementRecord stored) =>
             changed.TryGetValue(stored.Key, out var pending) ? pending : stored;
     }
+
+    private static bool IsRejectedForMissingPath(ServiceTask task, HostPathPin pin) =>
+        task.Status.State == TaskState.Rejected && task.NodeId == pin.NodeId
+        && pin.Paths.Any(path => task.Status.CannotMount(path.Source));
+
+    private static Node? NextNodeToTry(StateSnapshot state, HostPathPin pin) =>
+        pin.Alternatives.Select(state.Node).FirstOrDefault(node => node is { IsSchedulable: true });
 
     /// <summary>Re-pins services that share data to the next node, but only if all of them may move there.</summary>
     private static void MovePins(

@@ -15,20 +15,22 @@ public sealed class VolumeUsers(StateSnapshot state)
         select (Name: name, User: task)).ToLookup(use => (use.Name, use.User.NodeId), use => use.User);
 
     /// <summary>The tasks that mount the volume on its node, and the unscheduled ones that will.</summary>
-    public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive
+    public IEnumerable<ServiceTask> UsersOf(Volume volume) => volume.IsActive // neither stale nor being removed
         ? TasksByVolumeAndNode[(volume.Name, volume.NodeId)]
             .Concat(TasksByVolumeAndNode[(volume.Name, null)].Where(task => WillUse(task, volume)))
         : [];
 
-    /// <summary>The volume was created, but its node's inventory lacks it, or shows that it was replaced. A truncated
-    /// inventory is inconclusive, and gives false.</summary>
+    /// <summary>The Docker volume was created, but its node now reports it as absent or replaced.</summary>
     public bool IsMissing(Volume volume) => volume.IsCreated
-        && state.Node(volume.NodeId)?.Description is { RuntimeError.Length: 0 } node
-        && node.Capabilities.HasFlag(AgentCapabilities.Volumes) && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes
+        && state.Node(volume.NodeId)?.Description is { } node && HasCompleteInventory(node)
         && !VolumeReference.To(volume).Matches(node.Volumes?.Find(volume.EngineName));
 
-    /// <summary>A pending task will use the volume if it is bound like a local PersistentVolume, if it has the data of
-    /// the task's replica (slot), or if the service is global.</summary>
+    private static bool HasCompleteInventory(NodeDescription node) =>
+        node is { RuntimeError.Length: 0 } && node.Capabilities.HasFlag(AgentCapabilities.Volumes)
+        && node.Volumes?.Volumes.Length != VolumeInventory.MaxVolumes; // a list of this length may be truncated
+
+    /// <summary>An unscheduled task will use a volume that is bound like a local PersistentVolume, or that has the data
+    /// of the task's replica (slot). The tasks of a global service use the volume on every node.</summary>
     private bool WillUse(ServiceTask task, Volume volume) => VolumeMounts.SlotOf(state, task) is { } slot
         && (volume.IsBound || volume.Slots.Contains(slot) || state.SpecOf(task).Mode.IsGlobal);
 

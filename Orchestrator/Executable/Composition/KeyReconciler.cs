@@ -12,11 +12,11 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
 
-    /// <summary>The trusted CAs in this manager's snapshot.</summary>
+    /// <summary>The trusted CAs in this manager's Raft snapshot.</summary>
     private volatile string[] _storedRoots =
         store.Current.Cluster is { } stored ? [.. CaRotations.RootsOf(stored)] : [];
 
-    /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
+    /// <summary>Whether the snapshot has exactly these CAs. A restart without a quorum loads nothing newer.</summary>
     public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_storedRoots);
 
     public async Task RunAsync(CancellationToken ct)
@@ -50,7 +50,7 @@ internal sealed partial class KeyReconciler(StateStore store, RaftNode node, Dis
             {
                 // After a CA rotation, replacing the log key forces a snapshot without the old CA's private key.
                 // With that snapshot, this manager can update nodes that missed the rotation, even without a quorum.
-                if (!cluster.CrossSignatures.IsEmpty)
+                if (!cluster.CrossSignatures.IsEmpty) // empty until the first rotation, so no snapshot is needed
                     await ReplaceLogKeyAsync(ct);
                 _storedRoots = [.. roots];
             }

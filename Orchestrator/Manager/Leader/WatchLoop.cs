@@ -14,7 +14,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     /// <summary>The delay between a change and its step, for steps that scan a table that changes often.</summary>
     public TimeSpan Debounce { get; init; }
 
-    /// <summary>Runs once, until cancelled. A step whose proposal throws is retried.</summary>
+    /// <summary>Repeats the step until cancelled, also if its proposal throws. Call this method only once.</summary>
     /// <exception cref="ProposalException">the Raft log has shut down</exception>
     public async Task RunAsync(Func<CancellationToken, Task<Requeue>> step, CancellationToken ct)
     {
@@ -25,17 +25,17 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
             for (var failures = 0; ;)
             {
                 var logFormat = store.Current.Format;
-                var next = Requeue.Retry;
+                var requeue = Requeue.Retry;
                 try
                 {
-                    next = await step(lifetime.Token);
+                    requeue = await step(lifetime.Token);
                 }
                 catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
                 {
                     LogNotWritten(logger, name, e.Message);
                 }
-                failures = next.IsRetry ? failures + 1 : 0;
-                if (await WaitAsync(next.IsRetry ? new(Retry.Delay(failures, 0)) : next, logFormat, ct))
+                failures = requeue.IsRetry ? failures + 1 : 0;
+                if (await WaitAsync(requeue.IsRetry ? new(Retry.Delay(failures, 0)) : requeue, logFormat, ct))
                     await Task.Delay(Debounce, time, ct);
             }
         }
@@ -47,8 +47,8 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         }
     }
 
-    /// <summary>For a step with independent decisions, so that one that cannot be written blocks no other.</summary>
-    /// <returns>false if the changes are empty, were refused, or may have been lost</returns>
+    /// <summary>Proposes changes without throwing on failure, so that a step can still propose other ones.</summary>
+    /// <returns>false if the changes are empty, were rejected, or may have been lost</returns>
     public async Task<bool> TryProposeAsync(IProposer proposer, ImmutableArray<Change> changes, CancellationToken ct)
     {
         try
@@ -65,30 +65,30 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     }
 
     /// <returns>whether the wait ended with a change that the step watches, or with a new Raft log format</returns>
-    private async Task<bool> WaitAsync(Requeue next, int logFormat, CancellationToken ct)
+    private async Task<bool> WaitAsync(Requeue requeue, int logFormat, CancellationToken ct)
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        List<Task> waits = [.. next.OnCompletion ?? []];
-        if (next.After is { } delay)
-            waits.Add(Task.Delay(delay > TimeSpan.Zero ? LongDelay.Capped(delay) : TimeSpan.Zero, time, timer.Token));
-        else if (next.OnChange is null)
-            waits.Add(Task.Delay(Timeout.InfiniteTimeSpan, time, timer.Token));
+        List<Task> wakeups = [.. requeue.OnCompletion ?? []]; // the completion of any of these tasks ends the wait
+        if (requeue.After is { } delay)
+            wakeups.Add(Task.Delay(delay > TimeSpan.Zero ? LongDelay.Capped(delay) : TimeSpan.Zero, time, timer.Token));
+        else if (requeue.OnChange is null)
+            wakeups.Add(Task.Delay(Timeout.InfiniteTimeSpan, time, timer.Token));
         // Once started, the watch is always read: an unread change would keep its snapshot in memory.
-        if (next.OnChange is not null)
+        if (requeue.OnChange is not null)
             _nextChange ??= _watch!.MoveNextAsync().AsTask();
         var hasChanged = false;
         do
         {
-            await Task.WhenAny(_nextChange is null ? waits : [_nextChange, .. waits]);
+            await Task.WhenAny(_nextChange is null ? wakeups : [_nextChange, .. wakeups]);
             ct.ThrowIfCancellationRequested();
             if (_nextChange is not { IsCompleted: true })
                 break;
             await _nextChange;
-            hasChanged = next.OnChange is { } needsStep
-                && (needsStep(_watch!.Current) || store.Current.Format != logFormat);
+            hasChanged = requeue.OnChange is { } isRelevant // the step's watch predicate
+                && (isRelevant(_watch!.Current) || store.Current.Format != logFormat);
             _nextChange = _watch!.MoveNextAsync().AsTask();
         }
-        while (!hasChanged && !waits.Exists(wait => wait.IsCompleted));
+        while (!hasChanged && !wakeups.Exists(wakeup => wakeup.IsCompleted));
         await timer.CancelAsync();
         return hasChanged;
     }

@@ -44,13 +44,13 @@ internal sealed partial class TrustReconciler(
 
     public bool AcceptsIssuerOf(NodeIdentity identity) => HasIssuer(identity, _issuer);
 
-    /// <summary>Replaces the identity (certificate, key and roots), unless it has changed meanwhile.</summary>
+    /// <summary>Replaces the identity (certificate, key and roots), unless it is no longer the expected one.</summary>
     /// <exception cref="IOException">it cannot be stored</exception>
-    public bool TryReplace(NodeIdentity from, NodeIdentity next)
+    public bool TryReplace(NodeIdentity expected, NodeIdentity next)
     {
         lock (_replacing)
         {
-            if (agent.Identity.Current != from)
+            if (agent.Identity.Current != expected)
             {
                 next.Dispose();
                 return false;
@@ -145,7 +145,7 @@ internal sealed partial class TrustReconciler(
         catch (Exception e) when (e is JoinException or InvalidDataException or IOException
             or UnauthorizedAccessException)
         {
-            var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken };
+            var isExpected = e is JoinException { Failure: not JoinFailure.WrongToken }; // WrongToken means HTTP 403
             LogNotCaughtUp(isExpected ? LogLevel.Debug : rejectionLevel, manager, e.Message);
             return false;
         }

@@ -12,7 +12,6 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>The desired state of the host's data plane.</summary>
 /// <param name="View">the cluster's nodes, networks, services and tasks, as the managers sent them</param>
 /// <param name="Published">host ports that are forwarded to this node's tasks</param>
 /// <param name="PreparedTasks">the tasks that were prepared on this node, by ID</param>
@@ -23,7 +22,7 @@ internal sealed record DesiredNetworkState(
     internal ImmutableArray<RoutedNetwork> Networks =>
     [
         .. View.Networks.Values
-            .Concat(PreparedTasks.Values.SelectMany(task => task.Networks).Select(joined => joined.Network))
+            .Concat(PreparedTasks.Values.SelectMany(task => task.Networks).Select(assigned => assigned.Network))
             .Where(network => network.EngineDriver.Length == 0)
             .DistinctBy(network => network.Id),
     ];
@@ -35,11 +34,10 @@ internal sealed record DesiredNetworkState(
         || View.Tasks.Values.Any(task => task.Node == View.Self && !task.Addresses.IsEmpty);
 }
 
-/// <summary>
-/// Reconciles the kernel's network configuration with the desired state. The router is the network namespace for
-/// overlay traffic, and a VXLAN device connects it to other nodes. The helper process serves DNS and the network
-/// driver. Calls must be serialized, except for <see cref="MaintainAsync"/>, which may be slow.
-/// </summary>
+/// <summary>Reconciles the kernel's network configuration with the desired state. The router is the network namespace
+/// for overlay traffic, and a VXLAN device connects it to other nodes. <see cref="ApplyAsync"/> handles the router and
+/// its routes, rules and conntrack entries. <see cref="MaintainAsync"/> does the slow work that only new tasks wait
+/// for. All calls except <see cref="MaintainAsync"/> must be serialized.</summary>
 internal sealed partial class NetworkReconciler : IDisposable
 {
     /// <summary>The kernel removes IPv6 from a device with a smaller MTU.</summary>
@@ -58,8 +56,8 @@ internal sealed partial class NetworkReconciler : IDisposable
     private readonly Router _router;
     private readonly Tunnel _tunnel;
     private readonly Uplink _uplink;
-    private readonly HelperLauncher _helper;
-    private readonly ClientFlows _flows;
+    private readonly HelperLauncher _helper; // the process that serves DNS and the Docker network driver
+    private readonly ClientFlows _flows; // the router's conntrack entries
     private readonly HostUdpFlows _udpFlows;
     private readonly ExtraRoutes _extraRoutes;
     private readonly NetlinkMonitor _routingChanges;
@@ -80,10 +78,10 @@ internal sealed partial class NetworkReconciler : IDisposable
     private LocalPortPlan _hostPorts = LocalPortPlan.Empty;
 
     /// <summary>Incremented when maintenance is needed: for a new router, VXLAN device, subnet or policy.</summary>
-    private volatile int _generation = 1;
+    private volatile int _maintenanceRequested = 1;
 
-    /// <summary>The generation at which the last completed <see cref="MaintainAsync"/> began.</summary>
-    private volatile int _observedGeneration;
+    /// <summary>The value of the counter above when the last completed <see cref="MaintainAsync"/> began.</summary>
+    private volatile int _maintenanceCompleted;
 
     /// <summary>The inputs of the last repair of the router's nftables sets.</summary>
     private (DesiredNetworkState? Desired, string Links, string Resolvers) _lastSetRepairInputs;
@@ -102,7 +100,8 @@ internal sealed partial class NetworkReconciler : IDisposable
         _tunnel = new Tunnel(tools, settings);
         _uplink = new Uplink(tools, settings, netns.Path);
         _helper = new HelperLauncher(
-            new HelperOptions(settings.Directory, settings.DnsTableFile, netns.Path, settings.Plugin, settings.Resolvers)
+            new HelperOptions(
+                settings.Directory, settings.DnsTableFile, netns.Path, settings.Plugin, settings.Resolvers)
             {
                 ProxyDirectory = settings.ProxyDirectory,
             },
@@ -117,7 +116,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         Proxy = new ProxyReconciler(tools, settings, netns.Path, TimeProvider.System, logger);
     }
 
-    internal Connector Connector { get; }
+    internal Connector Connector { get; } // connects containers to the router with veth pairs
 
     internal PolicyEnforcer Policies { get; }
 
@@ -137,9 +136,9 @@ internal sealed partial class NetworkReconciler : IDisposable
     internal ImmutableArray<string> PortConflicts { get; private set; } = [];
 
     /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
-    internal bool IsMaintained => _observedGeneration == _generation;
+    internal bool IsMaintained => _maintenanceCompleted == _maintenanceRequested;
 
-    /// <summary>If true, call <see cref="ApplyAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
+    /// <summary>TCP resets remain: call <see cref="ApplyAsync"/> after <see cref="ResetSchedule.Interval"/>.</summary>
     internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
 
     internal static async Task<NetworkReconciler> CreateAsync(
@@ -151,7 +150,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         return reconciler;
     }
 
-    /// <param name="fullCheck">also detect and repair external changes</param>
+    /// <param name="fullCheck">also look for routes and rules that other programs have changed</param>
     /// <param name="onRouted">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
     internal async Task ApplyAsync(DesiredNetworkState desired, bool fullCheck, Action onRouted, CancellationToken ct)
@@ -177,7 +176,7 @@ internal sealed partial class NetworkReconciler : IDisposable
                 HasNewSubnets(desired.View) || PolicyEnforcer.HavePoliciesChanged(_applied?.View, desired.View);
             _applied = desired;
             if (needsMaintenance)
-                _generation++;
+                _maintenanceRequested++;
         }
         catch
         {
@@ -186,12 +185,12 @@ internal sealed partial class NetworkReconciler : IDisposable
         }
     }
 
-    /// <summary>Keeps the helper running and repairs external changes. No connection waits for this work.</summary>
+    /// <summary>Keeps the helper running, the host's firewall open, and the router's nftables sets current.</summary>
     /// <param name="fullCheck">check everything, not only that the helper is running</param>
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
     internal async Task<NetworkView?> MaintainAsync(bool fullCheck, CancellationToken ct)
     {
-        var generation = _generation;
+        var requested = _maintenanceRequested;
         if (_applied is not { View: var view } desired)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
@@ -209,7 +208,7 @@ internal sealed partial class NetworkReconciler : IDisposable
             await _tools.RunAsync(_router.Netns, Nft, resolvers, ct);
             _lastSetRepairInputs = inputs;
         }
-        _observedGeneration = generation;
+        _maintenanceCompleted = requested;
         return view;
     }
 
@@ -286,7 +285,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         else if (observed.VxlanAlias != $"{link}")
             await _router.SetVxlanMtuAsync(link, ct);
         if (!observed.Exists || !keepsVxlan)
-            (_routerState, _generation) = (null, _generation + 1); // all routes and rules must be applied again
+            (_routerState, _maintenanceRequested) = (null, _maintenanceRequested + 1); // apply everything again
         if (!observed.Exists)
             LogRouterCreated(_logger, _router.Netns);
         else if (!observed.IsUp || string.IsNullOrEmpty(observed.VxlanAlias))
@@ -325,8 +324,8 @@ internal sealed partial class NetworkReconciler : IDisposable
         var before = _routerState is null
             ? await _router.ListLeftoversAsync(ct)
             : new RouterLeftovers([], _routerState.Routes);
-        // Routes to removed tasks stay while their nodes may still redirect open connections to other tasks.
-        var redirected = desiredRouter.KeepRoutesToRemovedTasks(before.Routes);
+        // A node redirects a stopping task's clients to another task. They keep using the old address and its route.
+        var keptRoutes = desiredRouter.KeepRoutesToRemovedTasks(before.Routes);
         var change = _routerState is null
             ? RouterChange.FromScratch(before.Chains, before.Routes, desiredRouter)
             : RouterChange.Between(_routerState, desiredRouter);
@@ -341,19 +340,20 @@ internal sealed partial class NetworkReconciler : IDisposable
         _routerState = desiredRouter;
         _obsoleteChains.ExceptWith(desiredRouter.Chains.Keys);
         _obsoleteChains.UnionWith(change.RemovedChains);
-        await UpdateConntrackAsync(desired, desiredRouter, redirected, fullCheck, ct);
+        await UpdateConntrackAsync(desired, desiredRouter, keptRoutes, fullCheck, ct);
     }
 
     /// <summary>New rules affect only new connections, so existing conntrack entries must be updated too.</summary>
     private async Task UpdateConntrackAsync(
-        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> redirected, bool fullCheck, CancellationToken ct)
+        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> keptRoutes, bool fullCheck,
+        CancellationToken ct)
     {
         await ResetStaleUdpFlowsAsync(desired.View, ct);
         var primaries = PrimaryRoutes.Moved(_conntrackView, desired.View);
-        var mayHaveUnusedRoutes = fullCheck && redirected.Count > 0;
+        var mayHaveUnusedRoutes = fullCheck && keptRoutes.Count > 0;
         if (HaveTasksStoppedServing(desired.View) || primaries.Count > 0 || _flows.HasPendingResets
             || mayHaveUnusedRoutes)
-            await DrainConnectionsAsync(desired, state, redirected, primaries, ct);
+            await DrainConnectionsAsync(desired, state, keptRoutes, primaries, ct);
         else
             _conntrackView = desired.View;
     }
@@ -372,19 +372,19 @@ internal sealed partial class NetworkReconciler : IDisposable
         if (ReferenceEquals(_conntrackView?.Names, view.Names)
             && ReferenceEquals(_conntrackView.Services, view.Services))
             return;
-        var changed = AddressesOf((_conntrackView ?? view).Names.Values
+        var changedVips = AddressesOf((_conntrackView ?? view).Names.Values
             .Where(old => _conntrackView is null || HasTargetChanged(old, view.Names.GetValueOrDefault(old.Id)))
             .Select(name => name.Address).OfType<NetworkAddress>());
         // The pods of a Kubernetes workload keep running when it loses a published port.
-        var ports = (_conntrackView ?? view).Services.Values
+        var removedPorts = (_conntrackView ?? view).Services.Values
             .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
             .ToHashSet();
-        if (changed.Count == 0 && ports.Count == 0)
+        if (changedVips.Count == 0 && removedPorts.Count == 0)
             return;
         try
         {
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
-                await _flows.ResetUdpAsync(family, changed, ports, ct);
+                await _flows.ResetUdpAsync(family, changedVips, removedPorts, ct);
         }
         catch (NetworkException e)
         {
@@ -403,27 +403,29 @@ internal sealed partial class NetworkReconciler : IDisposable
         _conntrackView is null || !_conntrackView.Tasks.Values.All(task =>
             view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.IsReady || !task.IsReady));
 
-    /// <summary>Redirects clients of stopping tasks to other tasks, except for established connections.</summary>
-    /// <param name="redirected">addresses of removed tasks; each keeps its route while a connection uses it</param>
+    /// <summary>Resets the connections to removed tasks and former primaries. For draining tasks, deletes the conntrack
+    /// entries of UDP flows and unanswered handshakes, which moves those clients to other tasks.</summary>
+    /// <param name="keptRoutes">addresses of removed tasks; each keeps its route while a connection uses it</param>
     /// <param name="primaries">the new primary replica of each virtual IP whose primary has changed</param>
     private async Task DrainConnectionsAsync(
-        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> redirected,
+        DesiredNetworkState desired, RouterState state, HashSet<IPAddress> keptRoutes,
         IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
         var view = desired.View;
         var draining = AddressesOf(
             view.Tasks.Values.Where(task => !task.IsReady && !task.AwaitsMinReady).SelectMany(task => task.Addresses));
-        var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
-        known.UnionWith(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses)));
-        var isToRemovedTask = RemovedTaskFilter(desired, known, redirected);
-        var unused = redirected.ToHashSet(); // the routes to delete, unless a connection turns out to use them
-        redirected.ExceptWith(known); // a new task may have the address by now
+        var current = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
+        current.UnionWith(AddressesOf(desired.PreparedTasks.Values.SelectMany(task => task.Addresses)));
+        var isToRemovedTask = RemovedTaskFilter(desired, current, keptRoutes);
+        var redirected = keptRoutes.Except(current).ToHashSet(); // a new task may have the address by now
+        var unusedRoutes = keptRoutes.ToHashSet();
         try
         {
             foreach (var family in Conntrack.Families(_settings.HasIpv6))
             {
                 await _flows.MarkFormerPrimaryFlowsAsync(family, primaries, ct);
-                unused.ExceptWith(await _flows.EndAsync(family, draining, isToRemovedTask, redirected, ct));
+                var stillInUse = await _flows.EndAsync(family, draining, isToRemovedTask, redirected, ct);
+                unusedRoutes.ExceptWith(stillInUse);
             }
             _conntrackView = view;
         }
@@ -431,21 +433,21 @@ internal sealed partial class NetworkReconciler : IDisposable
         {
             LogClientsNotMoved(_logger, e.Message);
         }
-        if (unused.Count > 0)
-            await TryRemoveAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
+        if (unusedRoutes.Count > 0)
+            await TryRemoveAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unusedRoutes), ct);
     }
 
-    /// <summary>Matches connections to an address that belonged to a task, and that no known task has now.</summary>
+    /// <summary>Matches connections to an address that belonged to a task, and that no current task has.</summary>
     private Func<Flow, bool> RemovedTaskFilter(
-        DesiredNetworkState desired, HashSet<IPAddress> known, HashSet<IPAddress> redirected)
+        DesiredNetworkState desired, HashSet<IPAddress> current, HashSet<IPAddress> keptRoutes)
     {
         var former = AddressesOf((_conntrackView ?? desired.View).Tasks.Values.SelectMany(task => task.Addresses));
-        former.UnionWith(redirected.Concat(_flows.ScheduledServers));
+        former.UnionWith(keptRoutes.Concat(_flows.ScheduledServers)); // ScheduledServers have pending TCP resets
         // A previous daemon may have known other tasks in these subnets.
         var subnets = desired.Networks
             .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
             .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
-        return flow => !known.Contains(flow.Server) && (former.Contains(flow.Server)
+        return flow => !current.Contains(flow.Server) && (former.Contains(flow.Server)
             || subnets.Any(subnet => subnet.Contains(flow.Server)) || IsViaPublishedPort(flow));
 
         // A published port may lead to a task on a network that this node is not on.
@@ -460,17 +462,17 @@ internal sealed partial class NetworkReconciler : IDisposable
     private async Task PublishAsync(DesiredNetworkState desired, bool fullCheck, bool repair, CancellationToken ct)
     {
         var published = PublishedPorts(desired.View);
-        var taken = _portReserver.Reserve(published, fullCheck);
+        var conflicts = _portReserver.Reserve(published, fullCheck);
         var resolverPorts = published.SelectMany(PortReserver.ResolverPortsOf).ToHashSet(); // left to the host's DNS
-        LocalPortKey[] exemptions = [.. taken.Keys.Where(port => port.Address is not null), .. resolverPorts];
+        LocalPortKey[] exemptions = [.. conflicts.Keys.Where(port => port.Address is not null), .. resolverPorts];
         PortConflicts =
         [
-            .. taken.Where(port => !resolverPorts.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
+            .. conflicts.Where(port => !resolverPorts.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
                 .Concat(_hostPorts.Unmapped.Select(port => $"{port} {LimitReached}"))
                 .Order(StringComparer.Ordinal),
         ];
-        var onAllAddresses = published.Where(port => port.Address is null && !taken.ContainsKey(port));
-        var onOneAddress = _hostPorts.Ports.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key));
+        var onAllAddresses = published.Where(port => port.Address is null && !conflicts.ContainsKey(port));
+        var onOneAddress = _hostPorts.Ports.Where(p => p.Key.Address is not null && !conflicts.ContainsKey(p.Key));
         var hasNamespaces =
             desired.View.Tasks.Values.Any(task => task.Node == desired.View.Self && task.Namespace.Length > 0);
         var rules = HostRules.Render(
@@ -480,7 +482,7 @@ internal sealed partial class NetworkReconciler : IDisposable
         var areCurrent =
             rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListRulesAsync(ct) == _hostListing);
         if (!areCurrent)
-            await WriteHostRulesAsync(rules, published.Except(taken.Keys), exemptions, fullCheck, ct);
+            await WriteHostRulesAsync(rules, published.Except(conflicts.Keys), exemptions, fullCheck, ct);
     }
 
     /// <param name="exemptions">addresses at which a host program keeps a port that is otherwise forwarded</param>

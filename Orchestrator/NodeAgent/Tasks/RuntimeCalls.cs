@@ -31,7 +31,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private readonly PodInspector _pods = new(agent);
     private readonly GracefulStop _graceful = new(agent);
 
-    public TaskVolumePopulator Populator { get; } = new(agent);
+    public TaskVolumePopulator Populator { get; } = new(agent); // copies uploaded project files into volumes
 
     /// <summary>Scratch volumes, like Kubernetes' emptyDir.</summary>
     public TaskScratch Scratch { get; } = new(agent);
@@ -50,6 +50,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             _ => await ExecuteThrottledAsync(task, call, ct),
         };
 
+    /// <summary>Finds the task's container, and checks whether a reboot or an engine shutdown has ended it.</summary>
     private async Task<ContainerObservation?> LocateAsync(TaskRecord task, CancellationToken ct) =>
         (await lister.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
             ? await Timed.RunAsync(
@@ -132,7 +133,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
 
     private async Task<ContainerObservation?> DispatchAsync(TaskRecord task, Step.Call call, CancellationToken ct)
     {
-        var notice = "";
+        var notice = ""; // an informational message for the task's status, such as the use of a cached image
         switch (call)
         {
             case Step.Prepare:
@@ -185,8 +186,9 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         var others = task.Template.PodContainers()
             .Select(item => (item.Name, Spec: WithNamedErrors(item.Name, () => ToRuntimeTask(task.ViewOf(item), item))))
             .ToArray();
-        main = await JoinNetworksAsync(main with { Notify = notify }, task, ct);
-        await Scratch.CreateAsync([.. main.Scratch, .. others.SelectMany(one => one.Spec.Scratch)], starts: false, ct);
+        main = await AttachNetworksAsync(main with { Notify = notify }, task, ct);
+        await Scratch.CreateAsync( // no container starts yet, so subpaths are not mounted until BeforeStartAsync
+            [.. main.Scratch, .. others.SelectMany(one => one.Spec.Scratch)], starts: false, ct);
         return record.IsPod
             ? await PreparePodAsync(task, main, others, notify, ct)
             : await agent.Runtime.PrepareAsync(main, ct);
@@ -249,8 +251,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
             await _graceful.RunAsync(task, [container], stop.Grace, ct);
     }
 
-    /// <summary>Stops containers without ending the task: only the main container if it is unhealthy, and otherwise
-    /// all except the pause container.</summary>
+    /// <summary>Stops containers so that they can restart in the same task. After a failed health check, it stops only
+    /// the main container. For a backup, restore or move, it stops all except the pause container.</summary>
     private async Task SuspendAsync(TaskRecord task, SuspendTask suspend, CancellationToken ct)
     {
         if (task.IsPod && !suspend.Unhealthy)
@@ -313,7 +315,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
     private static RuntimeException PrefixError(string name, RuntimeException e) =>
         new(e.Failure, $"container {name}: {e.Message}", e) { Details = e.Details };
 
-    private async Task<RuntimeTask> JoinNetworksAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
+    private async Task<RuntimeTask> AttachNetworksAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
     {
         if (task.Networks.IsEmpty)
             return runtimeTask;
@@ -326,14 +328,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         };
     }
 
-    private static RuntimeNetwork ToRuntimeNetwork(AssignedNetwork joined, string attachment) =>
-        new(joined.Network.Id, EngineNames.Of(joined.Network.Namespace, joined.Network.Name), attachment)
+    private static RuntimeNetwork ToRuntimeNetwork(AssignedNetwork assigned, string attachment) =>
+        new(assigned.Network.Id, EngineNames.Of(assigned.Network.Namespace, assigned.Network.Name), attachment)
         {
-            Aliases = joined.Aliases,
-            EngineDriver = joined.Network.EngineDriver,
-            ConfigFrom = joined.Network.ConfigFrom,
-            Options = joined.Network.Options,
-            DriverOptions = joined.DriverOptions,
+            Aliases = assigned.Aliases,
+            EngineDriver = assigned.Network.EngineDriver,
+            ConfigFrom = assigned.Network.ConfigFrom,
+            Options = assigned.Network.Options,
+            DriverOptions = assigned.DriverOptions,
         };
 
     /// <summary>Docker rejects a CPU limit above the host's CPU count. Lowering it to that count is harmless.</summary>
@@ -376,7 +378,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
                 Scratch = Scratch.Plan(task, podContainer, context),
                 RegistryAuth = task.RegistryAuth,
                 Pull = task.Pull,
-                OffersPeerImages = task.OffersPeerImages,
+                OffersPeerImages = task.OffersPeerImages, // other nodes may supply an image that cannot be pulled
                 RequiredVolumes = task.RequiredVolumes,
             };
         }
@@ -398,6 +400,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return container;
     }
 
+    /// <summary>The tasks on this node whose network or volumes the task shares.</summary>
     public static ImmutableArray<SharedSource> SourcesOf(Assignment task)
     {
         if (task.Shared.IsEmpty)
@@ -407,20 +410,17 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerLister l
         return [.. task.Shared.Select(shared => new SharedSource(shared.TaskId, named[shared.Service]))];
     }
 
-    [LoggerMessage(LogLevel.Debug, "{Task}: {Call} took {Time}")]
-    private static partial void LogDone(ILogger logger, string task, string call, TimeSpan time);
-
-    /// <returns>null if the container has no connection to wait for</returns>
+    /// <summary>Connection draining: returns null once the container has no connection to wait for.</summary>
     private static ContainerObservation? FindOpenConnections(Step.Drain drain)
     {
         var pid = drain.Container.Pid;
-        var requests = drain.WaitsForProxies ? ListeningPorts.ProxiedRequestsOf(pid).Except(drain.ExceptPeers) : [];
-        var found = drain.Container with
-        {
-            Requests = [.. drain.OnlyPeers.IsEmpty ? requests : requests.Intersect(drain.OnlyPeers)],
-        };
-        return !found.Requests.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(pid, drain.OnlyUnread))
-            ? found
-            : null;
+        // Each proxied request is identified by its peer: the remote address of its connection.
+        var proxied = drain.WaitsForProxies ? ListeningPorts.ProxiedRequestsOf(pid).Except(drain.ExceptPeers) : [];
+        ImmutableArray<string> awaited = [.. drain.OnlyPeers.IsEmpty ? proxied : proxied.Intersect(drain.OnlyPeers)];
+        var isInUse = !awaited.IsEmpty || (!drain.OnlyProxied && ListeningPorts.AreInUse(pid, drain.OnlyUnread));
+        return isInUse ? drain.Container with { Requests = awaited } : null;
     }
+
+    [LoggerMessage(LogLevel.Debug, "{Task}: {Call} took {Time}")]
+    private static partial void LogDone(ILogger logger, string task, string call, TimeSpan time);
 }

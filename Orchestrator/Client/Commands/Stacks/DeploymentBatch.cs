@@ -12,12 +12,12 @@ internal static class DeploymentBatch
 
     private static readonly TimeSpan TimeoutPerRequest = TimeSpan.FromSeconds(10);
 
-    /// <summary>Sets each <see cref="StackRequest.Result"/>.</summary>
+    /// <summary>Sends the batch and sets each request's result. Only a submission changes the cluster.</summary>
     /// <param name="cli">scoped to an existing namespace</param>
     /// <param name="deployment">without its requests, which this method adds</param>
     /// <param name="source">for the error, such as "the manifests"</param>
     /// <returns>null if the manager cannot take the requests as a batch, so they must be sent one by one</returns>
-    /// <exception cref="CliException">lists all refusals</exception>
+    /// <exception cref="CliException">lists all rejected requests</exception>
     public static async Task<DeploymentPlanDto?> PostAsync(
         Invocation cli, IReadOnlyList<StackRequest> requests, DeploymentDto deployment, string source,
         bool isSubmission, CancellationToken ct)
@@ -31,10 +31,8 @@ internal static class DeploymentBatch
             request.Result = result;
         var errors = new List<(StackRequest, CliException)>();
         foreach (var request in requests)
-        {
-            if (ErrorOf(cli, request) is { } error && request.Tolerates?.Invoke(error) != true)
+            if (ErrorOf(cli, request) is { } error && request.Tolerates?.Invoke(error) != true) // not ignorable
                 errors.Add((request, request.MapError(error)));
-        }
         if (errors.Count > 0)
             throw CombineErrors(errors, source);
         return plan.Order.Count == requests.Count
@@ -42,7 +40,7 @@ internal static class DeploymentBatch
             : throw new CliException(ExitCode.Failed, "the manager returned an incomplete plan, so nothing was sent");
     }
 
-    /// <exception cref="CliException">the request was refused</exception>
+    /// <exception cref="CliException">the request was rejected</exception>
     public static DeploymentResultDto ResultOf(StackRequest request) =>
         ErrorOf(request.Cli, request) is { } error ? throw error : request.Result!;
 
@@ -60,6 +58,7 @@ internal static class DeploymentBatch
 
     private static CliException CombineErrors(List<(StackRequest Request, CliException Error)> errors, string source)
     {
+        // Hints.Apply adds this invocation's flags to the commands that a message suggests.
         var lines = errors.Select(item => (item.Request.Location is { } location ? $"{location}: " : "")
             + item.Request.Cli.Hints.Apply($"{item.Request.Subject}: {item.Error.Message}"));
         var fixes = errors.Select(item => item.Error.Fix).OfType<string>().Distinct();
@@ -84,8 +83,8 @@ internal static class DeploymentBatch
                     + "validated one by one, and a refusal may leave a partial deployment.");
             return plan;
         }
-        // Versions before 0.4 lack the route. A role that only writes secrets or removes services needs no
-        // permission to plan or update services.
+        // Fall back to single requests. Managers before version 0.4 have no batch endpoint. A batch also needs the
+        // permission to plan or update services, which a role that only writes secrets or removes services lacks.
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, cli.Address) || e.Status == 403)
         {
             return null;
@@ -100,23 +99,20 @@ internal static class DeploymentBatch
     private static List<DeploymentRequestDto> ToDtos(IReadOnlyList<StackRequest> requests, bool isSubmission)
     {
         var indexes = requests.Index().ToDictionary(pair => pair.Item, pair => pair.Index);
-        return
-        [
-            .. requests.Select(request => new DeploymentRequestDto
-            {
-                Action = request.Action,
-                Namespace = request.Cli.Address.Namespace,
-                Name = request.Name,
-                Body = IsUnchanged(request) ? null : DeploymentClient.ToJson(request.Body),
-                Unchanged = IsUnchanged(request),
-                Query = request.Query,
-                Phase = request.Phase,
-                After = [.. request.Prerequisites.Select(other => indexes[other])],
-                Optional = request.Tolerates is not null,
-                Force = request.IsForced,
-                RegistryAuth = isSubmission ? request.RegistryAuth : null,
-            }),
-        ];
+        return requests.Select(request => new DeploymentRequestDto
+        {
+            Action = request.Action,
+            Namespace = request.Cli.Address.Namespace,
+            Name = request.Name,
+            Body = IsUnchanged(request) ? null : DeploymentClient.ToJson(request.Body),
+            Unchanged = IsUnchanged(request),
+            Query = request.Query,
+            Phase = request.Phase,
+            After = [.. request.Prerequisites.Select(other => indexes[other])],
+            Optional = request.Tolerates is not null,
+            Force = request.IsForced,
+            RegistryAuth = isSubmission ? request.RegistryAuth : null,
+        }).ToList();
 
         bool IsUnchanged(StackRequest request) => isSubmission && request.Result is { Skipped: true };
     }

@@ -3,28 +3,26 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Autoscaling.Forecasting;
 
 /// <summary>Backtests a linear trend, a daily and a weekly pattern on the last week, and forecasts with the best model.
-/// A prediction reads the values up to a time step, its origin. Medians keep single spikes out of the models.</summary>
+/// The origin of a prediction is the last time step that it may read. Medians filter out single spikes.</summary>
 public static class Forecaster
 {
     public static readonly TimeSpan Step = TimeSpan.FromMinutes(5);
     public static readonly TimeSpan History = TimeSpan.FromDays(14);
     public static readonly TimeSpan MaxLead = TimeSpan.FromMinutes(30);
 
-    // In steps.
-    private const int Day = 288;
+    private const int Day = 288; // all of these constants are numbers of steps
     private const int Week = 7 * Day;
     private const int MinTestedSteps = 24;
     private const int ErrorHalfLife = 2 * Day;
-    private const int LevelWindow = 7;
+    private const int ScaleWindow = 7;
     private const int TrendWindow = 5;
 
     /// <summary>Extends a forecast, so that it is still valid if one refresh is late.</summary>
     private const int ExtraSteps = 3;
 
-    /// <summary>The fractions of the latest residual (value minus pattern) that models add to a prediction.</summary>
-    private static readonly float[] Persistences = [0, 0.5f, 1];
+    /// <summary>How much of the latest residual (actual minus expected value) a model adds to its prediction.</summary>
+    private static readonly float[] ResidualWeights = [0, 0.5f, 1];
 
-    /// <summary>Predicts the value at <paramref name="target"/> from those up to <paramref name="origin"/>.</summary>
     private delegate float Predictor(int origin, int target);
 
     /// <param name="history">at <see cref="Step"/>, ending with the latest complete step</param>
@@ -34,28 +32,29 @@ public static class Forecaster
         ArgumentOutOfRangeException.ThrowIfNotEqual(history.Step, Step);
         lead = TimeSpan.FromTicks(Math.Clamp(lead.Ticks, 0, MaxLead.Ticks));
         float[] values = [.. history.Values.Select(value => value is >= 0 and <= float.MaxValue ? value : float.NaN)];
-        // The horizon covers the current incomplete step, the whole steps of the lead time, and its remainder.
+        // Models are scored this many steps ahead: the lead time, plus the current incomplete step and the remainder.
         var horizon = (int)(lead.Ticks / Step.Ticks) + 2;
-        var next = new UsageSeries(history.Start + (Step * (values.Length - 1)), Step, []);
+        var last = values.Length - 1;
+        var output = new UsageSeries(history.Start + (Step * last), Step, []); // begins with the last known value
         var test = new BackTest(values, horizon);
         if (test.Steps < MinTestedSteps)
-            return new(ForecastModel.None, 0, 0, lead, next);
+            return new(ForecastModel.None, 0, 0, lead, output);
 
-        var ahead = horizon + ExtraSteps;
+        var outputSteps = horizon + ExtraSteps;
         var mean = values.Where(float.IsFinite).Average();
-        // The baseline includes mean reversion: on noise, that alone beats repeating the last value.
-        var naiveError = Persistences.Min(persistence =>
-            test.ErrorOf((origin, _) => float.Lerp(mean, values[origin], persistence)));
-        var best = Candidates(values, mean, test.FirstOrigin, ahead)
+        // The baseline predicts the mean, the last value, or their midpoint. On noise, the mean beats the last value.
+        var baselineError = ResidualWeights.Min(residualWeight =>
+            test.ErrorOf((origin, _) => float.Lerp(mean, values[origin], residualWeight)));
+        var best = Candidates(values, mean, test.FirstOrigin, outputSteps)
             .Select(candidate => (Candidate: candidate, Error: test.ErrorOf(candidate.Predict)))
             .MinBy(tested => tested.Error);
-        var last = values.Length - 1;
-        var predicted = Enumerable.Range(last + 1, ahead).Select(step => best.Candidate.Predict(last, step));
+        var predicted = Enumerable.Range(last + 1, outputSteps).Select(step => best.Candidate.Predict(last, step));
         return new(
-            best.Candidate.Model, best.Error, naiveError, lead, next with { Values = [values[last], .. predicted] });
+            best.Candidate.Model, best.Error, baselineError, lead,
+            output with { Values = [values[last], .. predicted] });
     }
 
-    private static IEnumerable<Candidate> Candidates(float[] values, float mean, int firstOrigin, int ahead)
+    private static IEnumerable<Candidate> Candidates(float[] values, float mean, int firstOrigin, int outputSteps)
     {
         yield return new(ForecastModel.Trend, (origin, target) => Trend(values, origin, target));
 
@@ -70,22 +69,22 @@ public static class Forecaster
         ];
         foreach (var (model, at) in patterns)
         {
-            var pattern = new float[values.Length + ahead];
-            for (var step = Math.Max(0, firstOrigin - LevelWindow); step < pattern.Length; step++)
+            var pattern = new float[values.Length + outputSteps];
+            for (var step = Math.Max(0, firstOrigin - ScaleWindow); step < pattern.Length; step++)
                 pattern[step] = at(step);
-            var levels = Levels(values, pattern, firstOrigin, damping);
-            foreach (var persistence in Persistences)
-                yield return new(model, Seasonal(values, pattern, levels, persistence));
+            var scales = ScaleFactors(values, pattern, firstOrigin, damping);
+            foreach (var residualWeight in ResidualWeights)
+                yield return new(model, Seasonal(values, pattern, scales, residualWeight));
         }
     }
 
-    /// <summary>The pattern scaled to the current level, plus a fraction of the latest residual.</summary>
-    private static Predictor Seasonal(float[] values, float[] pattern, float[] levels, float persistence) =>
+    /// <summary>Predicts the pattern, scaled to the recent load, plus a fraction of the latest residual.</summary>
+    private static Predictor Seasonal(float[] values, float[] pattern, float[] scales, float residualWeight) =>
         (origin, target) =>
         {
-            var residual = values[origin] - (levels[origin] * pattern[origin]);
-            var persisting = float.IsNaN(residual) ? 0 : persistence * residual;
-            return Math.Max(0, (levels[origin] * pattern[target]) + persisting);
+            var residual = values[origin] - (scales[origin] * pattern[origin]);
+            var correction = float.IsNaN(residual) ? 0 : residualWeight * residual;
+            return Math.Max(0, (scales[origin] * pattern[target]) + correction);
         };
 
     private static float Trend(float[] values, int origin, int target)
@@ -114,20 +113,20 @@ public static class Forecaster
         return Math.Min(At(values, step - Week), 1.5f * highest);
     }
 
-    /// <summary>For each step, the recent ratio of the values to the pattern. It follows a level shift.</summary>
-    private static float[] Levels(float[] values, float[] pattern, int firstOrigin, float damping)
+    /// <summary>For each step, the recent ratio of the values to the pattern, to follow a shift in load.</summary>
+    private static float[] ScaleFactors(float[] values, float[] pattern, int firstOrigin, float damping)
     {
-        var levels = new float[values.Length];
-        Span<float> ratios = stackalloc float[LevelWindow];
-        for (var step = firstOrigin; step < levels.Length; step++)
+        var scales = new float[values.Length];
+        Span<float> ratios = stackalloc float[ScaleWindow];
+        for (var step = firstOrigin; step < scales.Length; step++)
         {
             for (var lag = 0; lag < ratios.Length; lag++)
                 ratios[lag] = (At(values, step - lag) + damping) / (At(pattern, step - lag) + damping);
-            var level = LowerMedian(ratios, atLeast: 3);
-            // The level is capped, because unusual load at night would otherwise multiply the day's predicted peak.
-            levels[step] = float.IsNaN(level) ? 1 : Math.Min(level, 2);
+            var scale = LowerMedian(ratios, atLeast: 3);
+            // The factor is capped, because unusual load at night would otherwise multiply the day's predicted peak.
+            scales[step] = float.IsNaN(scale) ? 1 : Math.Min(scale, 2);
         }
-        return levels;
+        return scales;
     }
 
     private static float At(float[] values, int step) => step < 0 ? float.NaN : values[step];

@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record TrafficStreamRequest : StreamRequest
 {
-    /// <summary>If not empty, the response has the attempts on these services instead of the recent requests.</summary>
+    /// <summary>If not empty, the response has <c>Attempts</c> for these services, and no <c>Requests</c>.</summary>
     [Key(0)] public ImmutableArray<ServiceId> AttemptsOf { get; init; } = [];
 }
 
@@ -17,18 +17,19 @@ public sealed record NodeTraffic
     /// <summary>Why the proxies could not be read; empty if they were.</summary>
     [Key(0)] public string Error { get; init; } = "";
 
-    /// <summary>The requests of the last <see cref="Window"/>. A caller that was idle has a row of zeros.</summary>
+    /// <summary>Requests in the last <see cref="Window"/>, by service and calling service; zeros if idle.</summary>
     [Key(1)] public ImmutableArray<RequestCounters> Requests { get; init; } = [];
 
     [Key(2)] public TimeSpan Window { get; init; }
 
-    /// <summary>Totals that survive the replacement of a proxy. An idle row is dropped, and restarts at zero.</summary>
+    /// <summary>Counts the first upstream attempt of each request, so retries hide no failure. The totals survive the
+    /// replacement of a proxy. An idle row is dropped, and restarts at zero.</summary>
     [Key(3)] public ImmutableArray<AttemptCounters> Attempts { get; init; } = [];
 
     /// <summary>Changes when the daemon restarts, which resets <see cref="Attempts"/>.</summary>
     [Key(4)] public DateTimeOffset Epoch { get; init; }
 
-    [Key(5)] public ImmutableArray<TaskId> Ejected { get; init; } = [];
+    [Key(5)] public ImmutableArray<TaskId> Ejected { get; init; } = []; // by the proxies' circuit breakers
 }
 
 /// <summary>The agent sends <see cref="AccessLogBatch"/> frames, oldest entries first.</summary>
@@ -81,9 +82,9 @@ public sealed record AccessLogEntry
 
     [Key(3)] public string Namespace { get; init; } = "";
 
-    [Key(4)] public string Caller { get; init; } = "";
+    [Key(4)] public string Caller { get; init; } = ""; // the calling service, "gateway" or "unknown"
 
-    [Key(5)] public string Client { get; init; } = "";
+    [Key(5)] public string Client { get; init; } = ""; // the client's IP address
 
     [Key(6)] public string Method { get; init; } = "";
 

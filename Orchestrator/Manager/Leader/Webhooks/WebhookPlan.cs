@@ -3,15 +3,244 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
+/// <summary>Decides what a webhook sends next, and updates its delivery progress from the response. Events are sent in
+/// order, so a failed event blocks the rest. To tell a poison message from an outage, a probe is sent: a later event of
+/// another object (service, node, etc.). If the receiver accepts the probe, the blocking event is deferred: it is
+/// retried separately, and delays only the events of its own object. Pure.</summary>
+/// <param name="log">the retained events</param>
+/// <param name="matches">the webhook's event filter</param>
+internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches)
+{
+    /// <summary>Deliveries kept in the history, per outcome.</summary>
+    private const int MaxHistory = 20;
+
+    /// <summary>Limits the objects with deferred events. Each adds about 130 bytes to every webhook write.</summary>
+    private const int MaxDeferred = 1000;
+
+    /// <summary>From this many deferred objects on, <see cref="ShortRetryPeriod"/> applies, to free up space.</summary>
+    private const int ManyDeferred = MaxDeferred / 2;
+
+    /// <summary>Failed attempts of the blocking event before the first probe.</summary>
+    private const int AttemptsBeforeProbe = 3;
+
+    private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
+    private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
+
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromHours(1);
+
+    private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
+
+    /// <summary>The stored cursor may lag by this many events, far fewer than the event log retains.</summary>
+    private const int MaxUnsavedEvents = EventLog.Limit / 10;
+
+    private static readonly TimeSpan MaxUnsavedAge = TimeSpan.FromHours(1);
+
+    /// <summary>Picks, in this order: a redelivery, the next event or a probe, and a deferred event.</summary>
+    public WebhookStep Next(WebhookProgress progress, ProbeState probing, DateTimeOffset now)
+    {
+        foreach (var cursor in progress.Redeliveries)
+            if (log.Find(cursor) is { } redelivered)
+                return Send(progress, DeliveryReason.Again, redelivered);
+            else
+                progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
+        var isInBackoff = progress.Blocking?.NextAttempt > now;
+        return isInBackoff ? NextDuringBackoff(progress, probing, now) : NextInOrder(progress, now);
+    }
+
+    private WebhookStep NextInOrder(WebhookProgress progress, DateTimeOffset now)
+    {
+        if (log.LastDropped.IsAfter(progress.Cursor))
+            return Send(progress, DeliveryReason.Next, GapEvent());
+        foreach (var item in log.After(progress.Cursor))
+            if (IsDeferred(progress.Deferred, item) || !matches(item))
+                progress = progress with { Cursor = item.Cursor };
+            else
+                return Send(progress, DeliveryReason.Next, item);
+        return NextDeferred(progress with { Blocking = null }, probesAt: null, now);
+    }
+
+    private WebhookStep NextDuringBackoff(WebhookProgress progress, ProbeState probing, DateTimeOffset now)
+    {
+        var probe = probing.NextAttempt <= now ? ChooseProbe(progress, probing.Attempts) : null;
+        if (probe is not null && probing.FollowsRejection)
+            return Send(progress, DeliveryReason.Probe, probe);
+        if (probe is not null && !probing.IsThrottled) // retry early, because a probe needs a fresh rejection
+            return Send(progress, DeliveryReason.Next, log.Find(progress.Blocking!.Cursor)!);
+        return NextDeferred(progress, probing.NextAttempt > now ? probing.NextAttempt : null, now);
+    }
+
+    /// <summary>Deferred events come last, because each may take a full response timeout.</summary>
+    private WebhookStep NextDeferred(WebhookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
+    {
+        while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
+            if (log.Find(due.Cursor) is { } deferredEvent)
+                return Send(progress, DeliveryReason.Aside, deferredEvent);
+            else
+                progress = AddToHistory(AdvanceDeferred(progress, due, now), due with
+                {
+                    Outcome = WebhookOutcome.GivenUp, NextAttempt = null,
+                    Error = $"the event is no longer retained; {due.Error}",
+                });
+        return new WebhookStep(progress, null, RequeueAt(progress, probesAt));
+    }
+
+    /// <param name="random">a random number in [0, 1)</param>
+    public WebhookProgress AfterAttempt(
+        WebhookProgress progress, WebhookSend send, WebhookResult result, DateTimeOffset now, double random)
+    {
+        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == DeliveryReason.Aside);
+        var blocking = IsDeliveryOf(progress.Blocking, send.Event) ? progress.Blocking : null;
+        var previous = isDeferred ? progress.Deferred.First(delivery => delivery.Cursor == cursor) : blocking;
+        var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
+        var attempt = RecordAttempt(previous, send, result, now, retryPeriod, random);
+        var isFinal = attempt.Outcome != WebhookOutcome.Waiting; // delivered, or given up
+        return send.Reason switch
+        {
+            DeliveryReason.Again => // a redelivery gets only one attempt
+                AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
+            DeliveryReason.Aside => isFinal // the retry of a deferred event
+                ? AddToHistory(AdvanceDeferred(progress, previous!, now), attempt)
+                : progress with { Deferred = progress.Deferred.Replace(previous!, attempt) },
+            DeliveryReason.Probe when !result.IsAccepted => progress,
+            DeliveryReason.Probe => AddToHistory(Defer(progress, cursor, now), attempt),
+            DeliveryReason.Next => isFinal
+                ? AddToHistory(progress with { Cursor = cursor, Blocking = null }, attempt)
+                : progress with { Blocking = attempt },
+        };
+    }
+
+    /// <summary>Progress is stored lazily, but always before the log drops events that a new leader needs.</summary>
+    public bool LagsTooFar(WebhookProgress written) => log.FirstAfter(written.Cursor) is { } first
+        && (log.CountAfter(written.Cursor) > MaxUnsavedEvents || log.NewestAt - first.At > MaxUnsavedAge);
+
+    private static WebhookStep Send(WebhookProgress progress, DeliveryReason reason, ClusterEvent item) =>
+        new(progress, new WebhookSend(reason, item), null);
+
+    private static DateTimeOffset? RequeueAt(WebhookProgress progress, DateTimeOffset? probe) =>
+        progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt).Append(probe).Min();
+
+    /// <summary>A gap event tells the receiver that some events are no longer retained.</summary>
+    private ClusterEvent GapEvent() => new()
+    {
+        Cursor = log.LastDropped, At = log.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
+        Subject = "swarmnet",
+    };
+
+    private static bool IsGap(ClusterEvent item) => item.Type == EventMapper.Daemon;
+
+    /// <summary>A gap event is compared by name, because its cursor advances as the log drops more events.</summary>
+    private static bool IsDeliveryOf(WebhookDelivery? delivery, ClusterEvent item) => delivery is not null
+        && (IsGap(item) ? delivery.Event == NameOf(item) : delivery.Cursor == item.Cursor);
+
+    private static bool IsDeferred(ImmutableArray<WebhookDelivery> deferred, ClusterEvent item) =>
+        deferred.Any(delivery => delivery.Subject == item.Subject);
+
+    /// <summary>The candidates are the first event of each other object. A receiver may reject a whole burst of events
+    /// of one type, so probes alternate between the next candidate in order and the newest of another type.</summary>
+    private ClusterEvent? ChooseProbe(WebhookProgress progress, int attempts)
+    {
+        // While objects are deferred, the receiver is known to accept other events, so one attempt suffices.
+        var needed = progress.Deferred.IsEmpty ? AttemptsBeforeProbe : 1;
+        if (progress.Blocking is not { } blocking || blocking.Attempts < needed
+            || progress.Deferred.Length >= MaxDeferred || log.Find(blocking.Cursor) is null)
+            return null;
+        var seenObjects = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
+            .ToHashSet(StringComparer.Ordinal);
+        var candidates = new List<ClusterEvent>();
+        foreach (var item in log.After(blocking.Cursor))
+            if (!seenObjects.Contains(item.Subject) && matches(item) && seenObjects.Add(item.Subject))
+                candidates.Add(item);
+        if (candidates.Count == 0)
+            return null;
+        var (round, parity) = Math.DivRem(attempts, 2);
+        return parity == 0
+            ? candidates[round % candidates.Count]
+            : candidates.FindLast(item => NameOf(item) != blocking.Event) ?? candidates[^1];
+    }
+
+    /// <summary>After a successful probe, defers the blocking event and the events that the probe skipped. At the limit
+    /// of deferred objects, the cursor stops early, and the probe's event is later sent again.</summary>
+    private WebhookProgress Defer(WebhookProgress progress, EventCursor accepted, DateTimeOffset now)
+    {
+        var (deferred, done) = (progress.Deferred.Add(progress.Blocking!), progress.Blocking!.Cursor);
+        foreach (var item in log.After(done).TakeWhile(item => !item.Cursor.IsAfter(accepted)))
+        {
+            if (item.Cursor != accepted && matches(item) && !IsDeferred(deferred, item))
+            {
+                if (deferred.Length == MaxDeferred)
+                    break;
+                deferred = deferred.Add(NewDueDelivery(item, now));
+            }
+            done = item.Cursor;
+        }
+        return progress with { Cursor = done, Blocking = null, Deferred = deferred };
+    }
+
+    /// <summary>Advances a deferred object to its next event, or removes it if none is left.</summary>
+    private WebhookProgress AdvanceDeferred(WebhookProgress progress, WebhookDelivery first, DateTimeOffset now)
+    {
+        var next = log.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))
+            .FirstOrDefault(item => item.Subject == first.Subject && matches(item));
+        return progress with
+        {
+            Deferred = next is null
+                ? progress.Deferred.Remove(first)
+                : progress.Deferred.Replace(first, NewDueDelivery(next, now)),
+        };
+    }
+
+    private static WebhookProgress AddToHistory(WebhookProgress progress, WebhookDelivery delivery)
+    {
+        var past = progress.History.Add(delivery);
+        if (past.Count(item => item.Outcome == delivery.Outcome) > MaxHistory)
+            past = past.Remove(past.First(item => item.Outcome == delivery.Outcome));
+        return progress with { History = past };
+    }
+
+    private static WebhookDelivery RecordAttempt(
+        WebhookDelivery? previous, WebhookSend send, WebhookResult result, DateTimeOffset now, TimeSpan retryPeriod,
+        double random)
+    {
+        var attempts = (previous?.Attempts ?? 0) + 1;
+        var first = previous is { Attempts: > 0 } ? previous.FirstAttempt : now;
+        var isLast = send.Reason == DeliveryReason.Again || (!IsGap(send.Event) && now - first >= retryPeriod);
+        var onFailure = isLast ? WebhookOutcome.GivenUp : WebhookOutcome.Waiting;
+        var outcome = result.IsAccepted ? WebhookOutcome.Delivered : onFailure;
+        var backoff = Delays.Delay(attempts, random);
+        var retryAfter = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
+        var delay = retryAfter > backoff ? retryAfter : backoff;
+        return NewDelivery(send.Event) with
+        {
+            Outcome = outcome,
+            Attempts = attempts,
+            FirstAttempt = first,
+            LastAttempt = now,
+            NextAttempt = outcome == WebhookOutcome.Waiting ? now + delay : null,
+            Status = result.Status,
+            Error = result.Error,
+        };
+    }
+
+    private static WebhookDelivery NewDueDelivery(ClusterEvent item, DateTimeOffset now) =>
+        NewDelivery(item) with { FirstAttempt = now, LastAttempt = now, NextAttempt = now };
+
+    private static WebhookDelivery NewDelivery(ClusterEvent item) => new()
+    {
+        Cursor = item.Cursor, Event = NameOf(item), Subject = item.Subject,
+        Name = item.Attributes.GetValueOrDefault("name", ""),
+    };
+
+    private static string NameOf(ClusterEvent item) => $"{item.Type}.{item.Action}";
+}
+
 internal enum DeliveryReason
 {
-    /// <summary>The next event in order.</summary>
     Next,
 
     /// <summary>Tests whether the receiver accepts events other than the blocking one.</summary>
     Probe,
 
-    /// <summary>Retries the oldest deferred event of an object, from the retry queue.</summary>
+    /// <summary>Retries the oldest deferred event of an object.</summary>
     Aside,
 
     /// <summary>A user requested redelivery.</summary>
@@ -32,10 +261,8 @@ internal readonly record struct ProbeState(int Attempts, DateTimeOffset NextAtte
     /// <summary>Shorter than an event's retry backoff, because all other events are waiting.</summary>
     private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
-    /// <summary>
-    /// The receiver has just rejected the blocking event. A probe may be sent only then. Otherwise, the first probe
-    /// after an outage would be accepted, and the receiver would get its backlog out of order.
-    /// </summary>
+    /// <summary>The receiver has just rejected the blocking event, so a probe may be sent. At any other time, an outage
+    /// may have ended unnoticed: the probe would succeed, and the backlog would arrive out of order.</summary>
     public bool FollowsRejection { get; init; }
 
     /// <summary>The receiver sent <c>Retry-After</c>, so the blocking event is not retried early.</summary>
@@ -80,238 +307,4 @@ internal sealed record WebhookResult(int Status, string Error)
 
     /// <summary>Errors are stored, so text from a receiver must be bounded.</summary>
     public static string Truncate(string error) => error.Length > MaxLength ? $"{error[..MaxLength]}…" : error;
-}
-
-/// <summary>
-/// Decides what a webhook sends next, and updates its progress from the response. Events are sent in order, so a failed
-/// one blocks the rest (<see cref="WebhookProgress.Blocking"/>). To tell a poison message from an outage, a probe is sent:
-/// a later event of another object (service, node, etc.). If it is accepted, the failed event moves to a retry queue
-/// (<see cref="WebhookProgress.Deferred"/>), where it delays only the events of its own object. Pure.
-/// </summary>
-/// <param name="log">the retained events</param>
-/// <param name="matches">the webhook's event filter</param>
-internal sealed class WebhookPlan(EventLog log, Func<ClusterEvent, bool> matches)
-{
-    /// <summary>Deliveries kept in the history, per outcome.</summary>
-    private const int MaxHistory = 20;
-
-    /// <summary>Limits the objects in the retry queue. Each adds about 130 bytes to every webhook write.</summary>
-    private const int MaxDeferred = 1000;
-
-    /// <summary>A retry queue of this length or more uses <see cref="ShortRetryPeriod"/>, to free up space.</summary>
-    private const int ManyDeferred = MaxDeferred / 2;
-
-    /// <summary>Failed attempts of the blocking event before the first probe.</summary>
-    private const int AttemptsBeforeProbe = 3;
-
-    private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
-    private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
-
-    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromHours(1);
-
-    private static readonly Backoff Delays = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
-
-    /// <summary>The stored cursor may lag by this many events, far fewer than the event log retains.</summary>
-    private const int MaxUnsavedEvents = EventLog.Limit / 10;
-
-    private static readonly TimeSpan MaxUnsavedAge = TimeSpan.FromHours(1);
-
-    /// <summary>Picks, in this order: a redelivery, the next event or a probe, and a deferred event.</summary>
-    public WebhookStep Next(WebhookProgress progress, ProbeState probing, DateTimeOffset now)
-    {
-        foreach (var cursor in progress.Redeliveries)
-            if (log.Find(cursor) is { } requested)
-                return Send(progress, DeliveryReason.Again, requested);
-            else
-                progress = progress with { Redeliveries = progress.Redeliveries.Remove(cursor) };
-        var isInBackoff = progress.Blocking?.NextAttempt > now;
-        return isInBackoff ? NextDuringBackoff(progress, probing, now) : NextInOrder(progress, now);
-    }
-
-    private WebhookStep NextInOrder(WebhookProgress progress, DateTimeOffset now)
-    {
-        if (log.LastDropped.IsAfter(progress.Cursor))
-            return Send(progress, DeliveryReason.Next, GapEvent());
-        foreach (var item in log.After(progress.Cursor))
-            if (IsDeferred(progress.Deferred, item) || !matches(item))
-                progress = progress with { Cursor = item.Cursor };
-            else
-                return Send(progress, DeliveryReason.Next, item);
-        return NextDeferred(progress with { Blocking = null }, probesAt: null, now);
-    }
-
-    private WebhookStep NextDuringBackoff(WebhookProgress progress, ProbeState probing, DateTimeOffset now)
-    {
-        var probe = probing.NextAttempt <= now ? ChooseProbe(progress, probing.Attempts) : null;
-        if (probe is not null && probing.FollowsRejection)
-            return Send(progress, DeliveryReason.Probe, probe);
-        if (probe is not null && !probing.IsThrottled) // retry early, because a probe needs a fresh rejection
-            return Send(progress, DeliveryReason.Next, log.Find(progress.Blocking!.Cursor)!);
-        return NextDeferred(progress, probing.NextAttempt > now ? probing.NextAttempt : null, now);
-    }
-
-    /// <summary>Deferred events come last, because each may take a full response timeout.</summary>
-    private WebhookStep NextDeferred(WebhookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
-    {
-        while (progress.Deferred.FirstOrDefault(item => item.NextAttempt <= now) is { } due)
-            if (log.Find(due.Cursor) is { } waiting)
-                return Send(progress, DeliveryReason.Aside, waiting);
-            else
-                progress = AddToHistory(AdvanceDeferred(progress, due, now), due with
-                {
-                    Outcome = WebhookOutcome.GivenUp, NextAttempt = null,
-                    Error = $"the event is no longer retained; {due.Error}",
-                });
-        return new WebhookStep(progress, null, RequeueAt(progress, probesAt));
-    }
-
-    /// <param name="random">a random number in [0, 1)</param>
-    public WebhookProgress AfterAttempt(
-        WebhookProgress progress, WebhookSend send, WebhookResult result, DateTimeOffset now, double random)
-    {
-        var (cursor, isDeferred) = (send.Event.Cursor, send.Reason == DeliveryReason.Aside);
-        var blocking = IsDeliveryOf(progress.Blocking, send.Event) ? progress.Blocking : null;
-        var previous = isDeferred ? progress.Deferred.First(delivery => delivery.Cursor == cursor) : blocking;
-        var retryPeriod = isDeferred && progress.Deferred.Length >= ManyDeferred ? ShortRetryPeriod : RetryPeriod;
-        var attempt = RecordAttempt(previous, send, result, now, retryPeriod, random);
-        var isFinal = attempt.Outcome != WebhookOutcome.Waiting; // delivered, or given up
-        return send.Reason switch
-        {
-            DeliveryReason.Again =>
-                AddToHistory(progress with { Redeliveries = progress.Redeliveries.Remove(cursor) }, attempt),
-            DeliveryReason.Aside => isFinal
-                ? AddToHistory(AdvanceDeferred(progress, previous!, now), attempt)
-                : progress with { Deferred = progress.Deferred.Replace(previous!, attempt) },
-            DeliveryReason.Probe when !result.IsAccepted => progress,
-            DeliveryReason.Probe => AddToHistory(Defer(progress, cursor, now), attempt),
-            DeliveryReason.Next => isFinal
-                ? AddToHistory(progress with { Cursor = cursor, Blocking = null }, attempt)
-                : progress with { Blocking = attempt },
-        };
-    }
-
-    /// <summary>Progress is stored lazily, but always before the log drops events that a new leader needs.</summary>
-    public bool LagsTooFar(WebhookProgress written) => log.FirstAfter(written.Cursor) is { } first
-        && (log.CountAfter(written.Cursor) > MaxUnsavedEvents || log.NewestAt - first.At > MaxUnsavedAge);
-
-    private static WebhookStep Send(WebhookProgress progress, DeliveryReason reason, ClusterEvent item) =>
-        new(progress, new WebhookSend(reason, item), null);
-
-    private static DateTimeOffset? RequeueAt(WebhookProgress progress, DateTimeOffset? probe) =>
-        progress.Deferred.Select(item => item.NextAttempt).Append(progress.Blocking?.NextAttempt).Append(probe).Min();
-
-    /// <summary>A gap event tells the receiver that some events are no longer retained.</summary>
-    private ClusterEvent GapEvent() => new()
-    {
-        Cursor = log.LastDropped, At = log.LastDroppedAt, Type = EventMapper.Daemon, Action = "history",
-        Subject = "swarmnet",
-    };
-
-    private static bool IsGap(ClusterEvent item) => item.Type == EventMapper.Daemon;
-
-    /// <summary>A gap event is compared by name, because its cursor advances as the log drops more events.</summary>
-    private static bool IsDeliveryOf(WebhookDelivery? delivery, ClusterEvent item) => delivery is not null
-        && (IsGap(item) ? delivery.Event == NameOf(item) : delivery.Cursor == item.Cursor);
-
-    private static bool IsDeferred(ImmutableArray<WebhookDelivery> deferred, ClusterEvent item) =>
-        deferred.Any(delivery => delivery.Subject == item.Subject);
-
-    /// <summary>
-    /// The candidates are the first event of each other object. A receiver may reject all events of one type, and those
-    /// come in bursts. So probes alternate between the next candidate in order and the newest one of another type.
-    /// </summary>
-    private ClusterEvent? ChooseProbe(WebhookProgress progress, int attempts)
-    {
-        // While objects are deferred, the receiver is known to accept other events, so one attempt suffices.
-        var needed = progress.Deferred.IsEmpty ? AttemptsBeforeProbe : 1;
-        if (progress.Blocking is not { } blocking || blocking.Attempts < needed
-            || progress.Deferred.Length >= MaxDeferred || log.Find(blocking.Cursor) is null)
-            return null;
-        var seenObjects = progress.Deferred.Select(item => item.Subject).Append(blocking.Subject)
-            .ToHashSet(StringComparer.Ordinal);
-        var candidates = new List<ClusterEvent>();
-        foreach (var item in log.After(blocking.Cursor))
-            if (!seenObjects.Contains(item.Subject) && matches(item) && seenObjects.Add(item.Subject))
-                candidates.Add(item);
-        if (candidates.Count == 0)
-            return null;
-        var (round, parity) = Math.DivRem(attempts, 2);
-        return parity == 0
-            ? candidates[round % candidates.Count]
-            : candidates.FindLast(item => NameOf(item) != blocking.Event) ?? candidates[^1];
-    }
-
-    /// <summary>
-    /// After a successful probe, defers the blocking event and the events that the probe skipped. If the retry queue
-    /// fills up, the cursor stops at the last event that was handled, and the probe's event is later sent again.
-    /// </summary>
-    private WebhookProgress Defer(WebhookProgress progress, EventCursor accepted, DateTimeOffset now)
-    {
-        var (deferred, done) = (progress.Deferred.Add(progress.Blocking!), progress.Blocking!.Cursor);
-        foreach (var item in log.After(done).TakeWhile(item => !item.Cursor.IsAfter(accepted)))
-        {
-            if (item.Cursor != accepted && matches(item) && !IsDeferred(deferred, item))
-            {
-                if (deferred.Length == MaxDeferred)
-                    break;
-                deferred = deferred.Add(NewDueDelivery(item, now));
-            }
-            done = item.Cursor;
-        }
-        return progress with { Cursor = done, Blocking = null, Deferred = deferred };
-    }
-
-    /// <summary>Advances a deferred object to its next event, or removes it if none is left.</summary>
-    private WebhookProgress AdvanceDeferred(WebhookProgress progress, WebhookDelivery first, DateTimeOffset now)
-    {
-        var next = log.After(first.Cursor).TakeWhile(item => !item.Cursor.IsAfter(progress.Cursor))
-            .FirstOrDefault(item => item.Subject == first.Subject && matches(item));
-        return progress with
-        {
-            Deferred = next is null
-                ? progress.Deferred.Remove(first)
-                : progress.Deferred.Replace(first, NewDueDelivery(next, now)),
-        };
-    }
-
-    private static WebhookProgress AddToHistory(WebhookProgress progress, WebhookDelivery delivery)
-    {
-        var past = progress.History.Add(delivery);
-        if (past.Count(item => item.Outcome == delivery.Outcome) > MaxHistory)
-            past = past.Remove(past.First(item => item.Outcome == delivery.Outcome));
-        return progress with { History = past };
-    }
-
-    private static WebhookDelivery RecordAttempt(
-        WebhookDelivery? previous, WebhookSend send, WebhookResult result, DateTimeOffset now, TimeSpan period, double random)
-    {
-        var attempts = (previous?.Attempts ?? 0) + 1;
-        var first = previous is { Attempts: > 0 } ? previous.FirstAttempt : now;
-        var isLast = send.Reason == DeliveryReason.Again || (!IsGap(send.Event) && now - first >= period);
-        var onFailure = isLast ? WebhookOutcome.GivenUp : WebhookOutcome.Waiting;
-        var outcome = result.IsAccepted ? WebhookOutcome.Delivered : onFailure;
-        var backoff = Delays.Delay(attempts, random);
-        var retryAfter = result.RetryAfter < MaxRetryAfter ? result.RetryAfter : MaxRetryAfter;
-        return NewDelivery(send.Event) with
-        {
-            Outcome = outcome,
-            Attempts = attempts,
-            FirstAttempt = first,
-            LastAttempt = now,
-            NextAttempt = outcome == WebhookOutcome.Waiting ? now + (retryAfter > backoff ? retryAfter : backoff) : null,
-            Status = result.Status,
-            Error = result.Error,
-        };
-    }
-
-    private static WebhookDelivery NewDueDelivery(ClusterEvent item, DateTimeOffset now) =>
-        NewDelivery(item) with { FirstAttempt = now, LastAttempt = now, NextAttempt = now };
-
-    private static WebhookDelivery NewDelivery(ClusterEvent item) => new()
-    {
-        Cursor = item.Cursor, Event = NameOf(item), Subject = item.Subject,
-        Name = item.Attributes.GetValueOrDefault("name", ""),
-    };
-
-    private static string NameOf(ClusterEvent item) => $"{item.Type}.{item.Action}";
 }

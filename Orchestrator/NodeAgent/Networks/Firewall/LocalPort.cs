@@ -15,7 +15,7 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
 
 /// <summary>A host-mode published port of a local task. The host forwards it (DNAT) to an address of the router, which
 /// is the network namespace of the overlay networks. The router then forwards it to the task.</summary>
-/// <param name="RouterIp4">the router's IPv4 address for this port; null without IPv4</param>
+/// <param name="RouterIp4">the DNAT target in the router; null if IPv4 is not used</param>
 /// <param name="RouterIp6">null if IPv6 is not used</param>
 /// <param name="Target">the task's port</param>
 internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddress? RouterIp6, uint Target)
@@ -23,7 +23,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddre
     /// <summary>The task's addresses. The first of each family is used.</summary>
     internal required ImmutableArray<IPAddress> Addresses { get; init; }
 
-    /// <summary>Pairs each router address with the task address that it forwards to.</summary>
+    /// <returns>each router address as <c>Entry</c>, with the task address that it forwards to</returns>
     internal IEnumerable<(IPAddress Entry, IPAddress Target)> Mappings()
     {
         foreach (var routerIp in new[] { RouterIp4, RouterIp6 }.OfType<IPAddress>())
@@ -33,7 +33,8 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? RouterIp4, IPAddre
 }
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
-/// <param name="RouterIpByHostIp">router addresses by bound host address, which DNAT hides from the router</param>
+/// <param name="RouterIpByHostIp">DNAT overwrites the destination, so each host address needs its own router address
+/// for the router to tell them apart</param>
 /// <param name="Unmapped">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
@@ -71,8 +72,8 @@ internal sealed record LocalPortPlan(
         IPAddress? Of(AddressFamily family) => routerIps.FirstOrDefault(routerIp => routerIp.AddressFamily == family);
     }
 
-    /// <summary>Assigns each host address an entry of the router's address pool. Existing ones are kept, as connections
-    /// may use them. New ones start at a hash, so that they are the same after a restart where possible.</summary>
+    /// <summary>Assigns each host address a router address from a pool. Assignments are kept, as connections may use
+    /// them. The search for a free one starts at a hash, so that a restart usually gives the same result.</summary>
     private ImmutableDictionary<IPAddress, IPAddress> AssignRouterIps(HashSet<IPAddress> addresses)
     {
         var routerIpByHostIp =
@@ -81,9 +82,9 @@ internal sealed record LocalPortPlan(
         foreach (var address in addresses.Where(address => !routerIpByHostIp.ContainsKey(address))
             .OrderBy(address => $"{address}", StringComparer.Ordinal))
         {
-            var first = (int)(StableHash.Of($"{address}") % OverlayAddresses.MaxDnatTargets);
-            var free = Enumerable.Range(first, OverlayAddresses.MaxDnatTargets)
-                .Select(index => OverlayAddresses.DnatTarget(index % OverlayAddresses.MaxDnatTargets, address.AddressFamily))
+            const int PoolSize = OverlayAddresses.MaxDnatTargets;
+            var free = Enumerable.Range((int)(StableHash.Of($"{address}") % PoolSize), PoolSize)
+                .Select(index => OverlayAddresses.DnatTarget(index % PoolSize, address.AddressFamily))
                 .FirstOrDefault(taken.Add);
             if (free is not null)
                 routerIpByHostIp = routerIpByHostIp.Add(address, free);

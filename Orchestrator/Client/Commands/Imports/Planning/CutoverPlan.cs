@@ -24,8 +24,8 @@ internal sealed class CutoverPlan
         foreach (var service in services)
             AddService(service, data);
         Findings.AddRange(data.Findings);
-        Findings.AddRange(LingeringTasks(state.Old, state.New.Engines).Where(remaining => remaining.IsStuck)
-            .Select(remaining => ImportFinding.Blocker(Title, remaining.Text)));
+        var onUnreachableNodes = LingeringTasks(state.Old, state.New.Engines).Where(task => task.IsStuck);
+        Findings.AddRange(onUnreachableNodes.Select(task => ImportFinding.Blocker(Title, task.Text)));
         AddLinkFindings(links);
         AddAttachedContainerFindings(services);
         Findings = [.. Findings.Distinct()];
@@ -37,11 +37,11 @@ internal sealed class CutoverPlan
 
     public List<ServiceMove> Services { get; } = [];
 
-    public IReadOnlyList<VolumeBinding> Bindings { get; }
+    public IReadOnlyList<VolumeBinding> Bindings { get; } // the node that has each local volume's data
 
     public List<ImportFinding> Findings { get; } = [];
 
-    /// <summary>An earlier run began to stop every unit, so the user has already accepted the warnings.</summary>
+    /// <summary>Every unit's cutover has begun, and is not being rolled back: the warnings were accepted.</summary>
     public bool IsInProgress => Services.Count > 0 && Services.GroupBy(move => move.Old.CutoverUnit)
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
@@ -49,11 +49,8 @@ internal sealed class CutoverPlan
     public static IReadOnlyList<CutoverPlan> For(ImportState state, IEnumerable<string> units)
     {
         var links = UnitLinks.Of(state);
-        return
-        [
-            .. UnitLinks.Groups(units.Where(unit => !state.IsMoved(unit)), links)
-                .Select(group => new CutoverPlan(state, group, links)),
-        ];
+        var groups = UnitLinks.Groups(units.Where(unit => !state.IsMoved(unit)), links);
+        return [.. groups.Select(group => new CutoverPlan(state, group, links))];
     }
 
     public static IEnumerable<ImportFinding> GlobalFindings(ImportState state)
@@ -65,7 +62,7 @@ internal sealed class CutoverPlan
                 + "create the swarmnet cluster with another one, such as swarmnet init --data-path-port 4799");
         foreach (var name in state.Old.PluginServices)
             yield return new($"service {name}", "plugin services are not supported, so it stays in Swarm");
-        foreach (var name in state.Old.SecretReaders)
+        foreach (var name in state.Old.SecretReaders) // temporary services that an import creates to read secrets
             yield return new($"service {name}", "an interrupted import left it behind; the next change removes it");
         if (state.Old.Services.Count > 0)
             yield return new("registry credentials", "Swarm does not return them: for private images, run swarmnet "
@@ -76,13 +73,12 @@ internal sealed class CutoverPlan
     public IEnumerable<RemainingTask> LingeringTasks(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
-        var pending = Services.FindAll(move => !move.Old.HasLeftSwarm);
+        var stillInSwarm = Services.FindAll(move => !move.Old.HasLeftSwarm);
         return new RemainingTasks(old.Nodes, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
-            pending.SelectMany(move => old.TasksOf(move.Old)), container => ids.Contains(container.ServiceId),
-            pending.SelectMany(move => move.DataHosts)).Distinct();
+            stillInSwarm.SelectMany(move => old.TasksOf(move.Old)), container => ids.Contains(container.ServiceId),
+            stillInSwarm.SelectMany(move => move.DataHosts)).Distinct();
     }
 
-    /// <summary>Jobs are never imported, and one that is running blocks the cutover.</summary>
     private void AddJobFinding(OldService job) => Findings.Add(_state.Old.TasksOf(job).Any(IsUnfinished)
         ? ImportFinding.Blocker($"service {job.Name}", "the job is running: wait until it has finished")
         : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "

@@ -3,11 +3,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>
-/// Replaces the bind mounts of paths that are relative to the Compose file, because the nodes lack those files.
-/// A path that tasks write to becomes a volume, which is populated with the local files. Any other path becomes an
-/// upload: a secret that contains the local files and is mounted read-only.
-/// </summary>
+/// <summary>Replaces the bind mounts of paths that are relative to the Compose file, because the nodes lack those
+/// files. Each path becomes a volume, which is populated with the local files, or an upload: a secret that contains the
+/// local files and is mounted read-only. <see cref="Prepare"/> has the rules for that choice.</summary>
 /// <param name="bindMounts">the bind mounts to replace. Their names are relative paths, such as <c>./data</c></param>
 internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths deployed, List<ProjectMount> bindMounts)
 {
@@ -27,7 +25,7 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
 
     private static readonly string[] ConfigurationTargets = ["/etc/", "/usr/local/etc/", "/docker-entrypoint"];
 
-    private readonly List<PathRoot> _roots = []; // the resulting volumes and uploads
+    private readonly List<PathRoot> _paths = []; // the resulting volumes and uploads
     private readonly List<PathMount> _mounts = [];
     private readonly Dictionary<PathRoot, PlannedFile> _secrets = [];
     private readonly List<(PathRoot Root, ComposeProblem Error)> _rejections = [];
@@ -45,16 +43,20 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     /// <summary>Whether a path that is mounted without <c>:ro</c> looks like configuration. Such a path is uploaded,
     /// because a volume would tie its tasks to one node.</summary>
     public static bool IsConfiguration(StackPlan plan, IEnumerable<ProjectMount> writers, LocalTree tree) =>
-        tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source)
-            && (tree.IsFile || IsConfigurationFolder(use.Target, tree)));
+        tree.HasOnlyText && writers.All(bind => !plan.ExplicitlyWritable.Contains(bind.Source)
+            && (tree.IsFile || IsConfigurationFolder(bind.Target, tree)));
 
-    /// <summary>Reads the local files. Changes and prints nothing.</summary>
+    /// <summary>Reads the local files and plans each path. Changes and prints nothing. The first matching rule applies:
+    /// 1. A path that already has a volume keeps it, unless all its writers have added <c>:ro</c>.
+    /// 2. A writable path gets a volume, unless it looks like configuration, or is an uploaded file or empty path.
+    /// 3. Any other path becomes an upload, unless it lies inside a volume.</summary>
     public PathUploads Prepare()
     {
         KeepExistingVolumes();
         AddVolumesForWriters();
-        foreach (var name in bindMounts.Select(use => use.Name).Distinct().Where(name => EnclosingVolume(name) is null))
-            _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
+        foreach (var name in bindMounts.Select(bind => bind.Name).Distinct())
+            if (EnclosingVolume(name) is null)
+                _paths.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
         _mounts.AddRange(bindMounts.SelectMany(MountsFor));
         foreach (var group in _mounts.GroupBy(mount => mount.Root))
             if (SecretFor(group.Key, [.. group]) is { } secret)
@@ -71,16 +73,16 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
             throw ComposeFiles.ErrorOf(ExitCode.Usage, errors, areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
             cli.Error.WriteLine(string.Join("\n  ", paths.Prepend(paths.Key)));
-        foreach (var use in bindMounts)
-            use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
+        foreach (var bind in bindMounts)
+            bind.Container.Mounts = [.. bind.Container.Mounts!.Where(mount => !ReferenceEquals(mount, bind.Mount))];
         foreach (var mount in _mounts)
             mount.AddToContainer(_secrets.GetValueOrDefault(mount.Root)?.Name, OwnerOf(mount));
-        var sources = bindMounts.Select(use => use.Source).ToHashSet();
+        var sources = bindMounts.Select(bind => bind.Source).ToHashSet();
         return plan with
         {
             Secrets = plan.Secrets.AddRange(_secrets.Values),
             PopulatedVolumes =
-                [.. _roots.Where(root => root.Tree.HasFiles).Select(root => root.Volume).OfType<string>()],
+                [.. _paths.Where(path => path.Tree.HasFiles).Select(path => path.Volume).OfType<string>()],
             ProjectPaths = plan.ProjectPaths.RemoveRange(sources),
             LocalFolders = plan.LocalFolders.RemoveAll(sources.Contains),
         };
@@ -95,7 +97,7 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     /// <summary>Visits the innermost paths first, because reading a folder skips the volumes inside it.</summary>
     private void KeepExistingVolumes()
     {
-        foreach (var name in deployed.OverlappingVolumePaths([.. bindMounts.Select(use => use.Name)])
+        foreach (var name in deployed.OverlappingVolumePaths([.. bindMounts.Select(bind => bind.Name)])
             .OrderByDescending(PathNames.DepthOf))
         {
             var tree = Read(name);
@@ -111,31 +113,30 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     /// <summary>Visits the outermost paths first, because a nested path shares the volume that encloses it.</summary>
     private void AddVolumesForWriters()
     {
-        foreach (var writers in bindMounts.Where(use => !use.Mount.ReadOnly).GroupBy(use => use.Name)
+        foreach (var writers in bindMounts.Where(bind => !bind.Mount.ReadOnly).GroupBy(bind => bind.Name)
             .OrderBy(group => PathNames.DepthOf(group.Key)))
         {
             if (EnclosingVolume(writers.Key) is not null)
                 continue;
             var tree = Read(writers.Key);
-            if (!IsConfiguration(plan, writers, tree) && !writers.All(use => RemainsUpload(use, tree)))
+            if (!IsConfiguration(plan, writers, tree) && !writers.All(bind => RemainsUpload(bind, tree)))
                 AddVolume(writers.Key, tree, tree.IsFile);
         }
     }
 
-    /// <summary>A volume's path becomes an upload when all its writers add <c>:ro</c>. The volume is kept.</summary>
+    /// <summary>Whether a path that has a volume is mounted as an upload instead. The volume is not removed.</summary>
     private bool BecomesUpload(string name, LocalTree tree)
     {
-        var (mounts, volume) = (bindMounts.FindAll(use => use.Name == name), deployed.VolumeOf(name)!);
-        var isWritten = bindMounts.Exists(
-            use => !use.Mount.ReadOnly && PathNames.RelativePath(use.Name, name) is not null);
+        var (mounts, volume) = (bindMounts.FindAll(bind => bind.Name == name), deployed.VolumeOf(name)!);
+        var isWritten = bindMounts.Exists(bind => !bind.Mount.ReadOnly && IsAtOrBelow(name, bind.Name));
         if (mounts.Count == 0 || isWritten)
             return false;
-        if (!deployed.IsMounted(volume)) // an earlier deployment may have converted the path already
+        if (!deployed.IsMounted(volume)) // no service mounts it: an earlier deployment may have converted the path
             return deployed.UploadsOf(name).Any();
         var writers = deployed.NamesOfServicesWriting(volume).ToList();
-        var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(use => use.Service.Spec.Name)).Any();
-        var nestedWriterNeedsVolume = bindMounts.Exists(use => !use.Mount.ReadOnly
-            && PathNames.RelativePath(name, use.Name) is { Length: > 0 } && !deployed.HasVolumeForPath(use.Name));
+        var allWritersAddedRo = writers.Count > 0 && !writers.Except(mounts.Select(b => b.Service.Spec.Name)).Any();
+        var nestedWriterNeedsVolume = bindMounts.Exists(
+            bind => !bind.Mount.ReadOnly && IsBelow(bind.Name, name) && !deployed.HasVolumeForPath(bind.Name));
         if (!tree.HasFiles || !allWritersAddedRo || nestedWriterNeedsVolume)
             return false;
         _warnings.Add($"{name} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
@@ -144,119 +145,125 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     }
 
     /// <summary>An uploaded file or empty path stays an upload at this target unless <c>:rw</c> is set.</summary>
-    private bool RemainsUpload(ProjectMount use, LocalTree tree) => !plan.ExplicitlyWritable.Contains(use.Source)
+    private bool RemainsUpload(ProjectMount bind, LocalTree tree) => !plan.ExplicitlyWritable.Contains(bind.Source)
         && (!tree.HasFiles || tree.IsFile)
-        && deployed.UploadsOf(use.Name).Any(file => file.Name == UploadNames.Target + use.Target);
+        && deployed.UploadsOf(bind.Name).Any(file => file.Name == UploadNames.Target + bind.Target);
 
-    private void AddVolume(string name, LocalTree tree, bool isFile) => _roots.Add(new PathRoot(plan.Name, name, tree,
+    private void AddVolume(string name, LocalTree tree, bool isFile) => _paths.Add(new PathRoot(plan.Name, name, tree,
         isFile ? PathNames.FileVolumeOf(plan.Name, name) : PathNames.VolumeOrSecretOf(plan.Name, name)));
 
-    private PathRoot? EnclosingVolume(string name) => _roots
-        .Where(root => root.Volume is not null && PathNames.RelativePath(root.Name, name) is not null)
-        .MaxBy(root => PathNames.DepthOf(root.Name));
+    private PathRoot? EnclosingVolume(string name) => _paths
+        .Where(path => path.Volume is not null && IsAtOrBelow(name, path.Name))
+        .MaxBy(path => PathNames.DepthOf(path.Name));
 
     private IEnumerable<(PathRoot Root, string Relative)> VolumesInside(string name) =>
-        from root in _roots.OrderBy(root => root.Name, StringComparer.Ordinal)
-        let relative = PathNames.RelativePath(name, root.Name)
-        where root.Volume is not null && relative is { Length: > 0 }
-        select (root, relative);
+        from path in _paths.OrderBy(path => path.Name, StringComparer.Ordinal)
+        let relative = PathNames.RelativePath(name, path.Name)
+        where path.Volume is not null && relative is { Length: > 0 }
+        select (path, relative);
 
-    /// <summary>Reads a path's local files. Their location is derived from the closest overlapping mount, because a
-    /// path that was moved keeps its old name.</summary>
+    /// <summary>Reads a path's local files, starting from the closest overlapping mount. The name cannot locate them:
+    /// after the Compose file has moved, a path keeps its former name, so that it keeps its volume.</summary>
     private LocalTree Read(string name)
     {
-        var use = bindMounts.Where(item => PathNames.Overlap(item.Name, name))
+        var bind = bindMounts.Where(item => PathNames.Overlap(item.Name, name))
             .MinBy(item => Math.Abs(PathNames.DepthOf(item.Name) - PathNames.DepthOf(name)))!;
-        var relative = PathNames.RelativePath(use.Name, name)
-            ?? string.Join('/', PathNames.RelativePath(name, use.Name)!.Split('/').Select(_ => ".."));
+        var relative = PathNames.RelativePath(bind.Name, name)
+            ?? string.Join('/', PathNames.RelativePath(name, bind.Name)!.Split('/').Select(_ => ".."));
         return LocalTree.Read(
-            cli.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(use.Source, relative))),
+            cli.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(bind.Source, relative))),
             [.. VolumesInside(name).Select(item => item.Relative)]);
     }
 
     /// <summary>Also mounts the volumes nested in the folder, unless another mount covers their target.</summary>
-    private IEnumerable<PathMount> MountsFor(ProjectMount use)
+    private IEnumerable<PathMount> MountsFor(ProjectMount bind)
     {
-        var outer = EnclosingVolume(use.Name) ?? _roots.First(root => root.Name == use.Name);
-        yield return new PathMount(use, outer, use.Target, PathNames.RelativePath(outer.Name, use.Name)!);
-        var covered = use.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
-            .Where(target => PathNames.RelativePath(use.Target, target) is { Length: > 0 }).ToList();
-        foreach (var (root, relative) in VolumesInside(use.Name))
+        var outer = EnclosingVolume(bind.Name) ?? _paths.First(path => path.Name == bind.Name);
+        yield return new PathMount(bind, outer, bind.Target, PathNames.RelativePath(outer.Name, bind.Name)!);
+        var covered = bind.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
+            .Where(target => IsBelow(target, bind.Target)).ToList();
+        foreach (var (path, relative) in VolumesInside(bind.Name))
         {
-            var target = Path.Join(use.Target, relative);
-            if (!covered.Exists(other => PathNames.RelativePath(other, target) is not null))
-                yield return new PathMount(use, root, target, Subpath: "");
+            var target = Path.Join(bind.Target, relative);
+            if (!covered.Exists(other => IsAtOrBelow(target, other)))
+                yield return new PathMount(bind, path, target, Subpath: "");
         }
     }
 
+    private static bool IsAtOrBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is not null;
+
+    private static bool IsBelow(string inner, string outer) => PathNames.RelativePath(outer, inner) is { Length: > 0 };
+
     /// <summary>Returns the path's existing secret, a new one with the local files, or null if it needs none.</summary>
-    private PlannedFile? SecretFor(PathRoot root, List<PathMount> mounts)
+    private PlannedFile? SecretFor(PathRoot path, List<PathMount> mounts)
     {
-        var (name, tree, location) = (root.Name, root.Tree, mounts[0].Use.Service.Location);
+        var (name, tree, location) = (path.Name, path.Tree, mounts[0].Use.Service.Location);
         var secret = PathNames.VolumeOrSecretOf(plan.Name, name);
-        var earlier = deployed.UploadsOf(name).Any() ? new PlannedFile(secret, null, location) : null;
-        var mayHaveData = root.Volume is not null && deployed.HasVolume(root.Volume);
-        AddNoteOrWarning(root, mounts, mayHaveData, isUploaded: earlier is not null);
-        if (HasNothingToUpload(root, isUploaded: earlier is not null))
+        var wasUploaded = deployed.UploadsOf(name).Any();
+        var earlier = wasUploaded ? new PlannedFile(secret, null, location) : null;
+        var volumeExists = path.Volume is not null && deployed.HasVolume(path.Volume); // so it may have data
+        AddNoteOrWarning(path, mounts, volumeExists, wasUploaded);
+        if (HasNothingToUpload(path, wasUploaded))
             return earlier;
-        // A volume that is already in use without an upload is never populated later.
-        if (mayHaveData && earlier is null && deployed.IsInUse(name))
+        // A volume that services already mount without an upload is never populated later.
+        if (volumeExists && !wasUploaded && deployed.IsInUse(name))
         {
-            ReportUnpopulatedVolume(root, location);
+            ReportUnpopulatedVolume(path, location);
             return null;
         }
         mounts.ForEach(mount => mount.AddMountPoints(_mounts));
-        if (tree.Pack() is { } bundle)
+        if (tree.Pack() is not { } bundle) // too large or unreadable
         {
-            if (root.Volume is null && !tree.HasFiles && earlier is null) // a read-only folder that never had files
-                secret = PathNames.EmptyFolderOf(plan.Name, name);
-            return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, location);
+            ReportUploadFailure(path, location, volumeExists, wasUploaded);
+            return earlier;
         }
-        ReportUploadFailure(root, location, mayHaveData, isUploaded: earlier is not null);
-        return earlier;
+        if (path.Volume is null && !tree.HasFiles && !wasUploaded) // a read-only folder that never had files
+            secret = PathNames.EmptyFolderOf(plan.Name, name);
+        return new(secret, new TaskFileSpecDto { Name = secret, Labels = path.Labels, Data = bundle }, location);
     }
 
-    /// <summary>Whether the local path is missing or empty, so that any earlier upload is kept.</summary>
-    private static bool HasNothingToUpload(PathRoot root, bool isUploaded) => root.Volume is null
-        ? isUploaded && root.Tree is { Root: null, Problem: null } // the path does not exist on this host
-        : root.Tree.IsEmpty || (isUploaded && !root.Tree.HasFiles);
+    private static bool HasNothingToUpload(PathRoot path, bool wasUploaded) => path.Volume is null
+        ? wasUploaded && IsMissing(path.Tree) && path.Tree.Problem is null
+        : path.Tree.IsEmpty || (wasUploaded && !path.Tree.HasFiles); // IsEmpty: it has no subfolders either
 
-    private void ReportUnpopulatedVolume(PathRoot root, SourceLocation location)
+    private static bool IsMissing(LocalTree tree) => tree.Root is null;
+
+    private void ReportUnpopulatedVolume(PathRoot path, SourceLocation location)
     {
-        var problem = $"the local files in {root.Name} cannot be uploaded: volume {root.Volume} started without files";
+        var problem = $"the local files in {path.Name} cannot be uploaded: volume {path.Volume} started without files";
         // A folder that is too large or unreadable is usually a developer's own database.
-        if (root.Tree.Pack() is null)
+        if (path.Tree.Pack() is null)
             _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
-        else if (root.Tree.HasFiles)
+        else if (path.Tree.HasFiles)
             _errors.Add(new ComposeProblem(location, $"{problem}, and may have data. {PopulateHint}", IsError: true));
     }
 
-    private void ReportUploadFailure(PathRoot root, SourceLocation location, bool mayHaveData, bool isUploaded)
+    private void ReportUploadFailure(PathRoot path, SourceLocation location, bool volumeExists, bool wasUploaded)
     {
-        var (name, tree) = (root.Name, root.Tree);
-        if (mayHaveData && isUploaded)
+        var (name, tree) = (path.Name, path.Tree);
+        if (volumeExists && wasUploaded)
             _errors.Add(new ComposeProblem(location, $"{name} cannot be uploaded: {tree.Problem}. {PopulateHint}",
                 IsError: true));
-        else if (mayHaveData)
-            _warnings.Add($"volume {root.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
+        else if (volumeExists)
+            _warnings.Add($"volume {path.Volume} keeps its data. {name} is not uploaded: {tree.Problem}");
         else
-            _rejections.Add((root, new ComposeProblem(location,
+            _rejections.Add((path, new ComposeProblem(location,
                 $"{name} cannot be uploaded: {tree.Problem}. Put the files "
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
     }
 
-    private void AddNoteOrWarning(PathRoot root, List<PathMount> mounts, bool mayHaveData, bool isUploaded)
+    private void AddNoteOrWarning(PathRoot path, List<PathMount> mounts, bool volumeExists, bool wasUploaded)
     {
-        var (name, tree) = (root.Name, root.Tree);
-        if (mayHaveData)
-            _notes.Add((KnownPaths, $"{name} -> volume {root.Volume}"));
-        else if (root.Volume is not null)
-            _notes.Add((tree.HasFiles ? PopulatedVolumes : EmptyVolumes, $"{name} -> {root.Volume}"));
-        else if (!tree.HasFiles && isUploaded && tree.Root is null)
+        var (name, tree) = (path.Name, path.Tree);
+        if (volumeExists)
+            _notes.Add((KnownPaths, $"{name} -> volume {path.Volume}"));
+        else if (path.Volume is not null)
+            _notes.Add((tree.HasFiles ? PopulatedVolumes : EmptyVolumes, $"{name} -> {path.Volume}"));
+        else if (!tree.HasFiles && wasUploaded && IsMissing(tree))
             _warnings.Add($"{name} is missing here, so tasks keep the files that were uploaded before");
-        else if (!tree.HasFiles && (isUploaded || !VolumesInside(name).Any()))
+        else if (!tree.HasFiles && (wasUploaded || !VolumesInside(name).Any()))
             _warnings.Add($"{name} is missing or empty here, so tasks get an empty folder");
-        else if (!isUploaded && mounts.Exists(mount => !mount.Use.Mount.ReadOnly))
+        else if (!wasUploaded && mounts.Exists(mount => !mount.Use.Mount.ReadOnly))
             _notes.Add((ReadOnlyUploads, name));
         else
             _notes.Add((KnownPaths, $"{name} -> read-only upload"));
@@ -267,17 +274,17 @@ internal sealed class PathUploads(Invocation cli, StackPlan plan, DeployedPaths 
     /// checkout restarts no task.</summary>
     private FileTargetDto OwnerOf(PathMount mount)
     {
-        var candidates = mount.Root.Volume is null
-            ? [mount]
-            : _mounts.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
+        var (path, tree) = (mount.Root, mount.Root.Tree);
+        var candidates =
+            path.Volume is null ? [mount] : _mounts.FindAll(other => other.Root == path && !other.Use.Mount.ReadOnly);
         var declared = candidates.Select(item => (item.Use.Container.User ?? "").Split(':'))
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
-        var earlier = deployed.UploadsOf(mount.Root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
-        var local = mount.Root.Tree.IsEmpty ? null : mount.Root.Tree.Root;
+        var earlier = deployed.UploadsOf(path.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
+        var localStat = tree.IsEmpty ? null : tree.Root;
         return new FileTargetDto
         {
-            Uid = declared?[0] ?? earlier?.Uid ?? $"{(uint)(local?.User ?? 0)}",
-            Gid = declared?[^1] ?? earlier?.Gid ?? $"{(uint)(local?.Group ?? 0)}",
+            Uid = declared?[0] ?? earlier?.Uid ?? $"{(uint)(localStat?.User ?? 0)}",
+            Gid = declared?[^1] ?? earlier?.Gid ?? $"{(uint)(localStat?.Group ?? 0)}",
         };
     }
 }

@@ -9,6 +9,7 @@ internal static class ExposureWarnings
     /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
+        // BypassedRules finds new routes whose requests bypass the login or allow-list of an existing route.
         foreach (var warning in NetworkPolicyChecks.Warnings(spec, state).Concat(BypassedRules.Of(spec, state)))
             yield return warning;
         if (NetworkPolicyChecks.OlderNodeWarning(spec, state) is { } older)
@@ -31,7 +32,7 @@ internal static class ExposureWarnings
         ServiceSpec stored, ServiceSpec spec, string effect, ServiceOption option, ServiceOption? substitute = null)
     {
         var scopes = RouteOverrides.ScopesOf(stored).Union(RouteOverrides.ScopesOf(spec)).ToArray();
-        var lostScopes = scopes.Where(at => LosesOption(at) && ServedPaths(spec, at).Any(LosesOption));
+        var lostScopes = scopes.Where(LosesOption).Where(ExposesServedPath);
         if (lostScopes.Take(1).ToArray() is not [var scope])
             return null;
         // The empty scope is the whole service. Narrower scopes may still be protected by their own options.
@@ -44,6 +45,8 @@ internal static class ExposureWarnings
 
         bool LosesOption((string Host, string Path) at) => HasOptionAt(stored, at, option) && !IsProtected(at);
 
+        bool ExposesServedPath((string Host, string Path) at) => ServedPaths(spec, at).Any(LosesOption);
+
         bool IsProtected((string Host, string Path) at) =>
             HasOptionAt(spec, at, option) || HasOptionAt(spec, at, substitute ?? option);
     }
@@ -51,7 +54,7 @@ internal static class ExposureWarnings
     private static bool HasOptionAt(ServiceSpec spec, (string Host, string Path) at, ServiceOption option) =>
         RouteOverrides.LabelsAt(spec, at.Host, at.Path).ContainsKey(option.Label);
 
-    /// <summary>For each of the service's routes that overlaps the scope, the shortest path that both cover.</summary>
+    /// <summary>Intersects the scope with each route. Of two nested path prefixes, that is the longer one.</summary>
     private static IEnumerable<(string Host, string Path)> ServedPaths(
         ServiceSpec spec, (string Host, string Path) scope) =>
         from route in GatewayOptions.Domains.Of(spec)
