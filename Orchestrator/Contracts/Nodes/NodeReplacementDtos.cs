@@ -10,9 +10,9 @@ public sealed record NodeReplacementDto
 
     public string Hostname { get; set; } = "";
 
-    public bool Removed { get; set; }
+    public bool Removed { get; set; } // the dead node is no longer in the cluster
 
-    public bool Manager { get; set; }
+    public bool Manager { get; set; } // the dead node still has the manager role
 
     public IReadOnlyList<LostVolumeDto> Volumes { get; set; } = [];
 
@@ -42,7 +42,7 @@ public sealed record LostVolumeDto
     /// <summary>Why the volume is skipped; absent if it is restored.</summary>
     public string? Reason { get; set; }
 
-    /// <summary>A service has no ready task without the volume.</summary>
+    /// <summary>A service is down until this volume is restored.</summary>
     public bool Needed { get; set; }
 }
 

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Certificates;
 
-/// <summary>Decides where the certificate of a host comes from. Pure.</summary>
+/// <summary>Decides where a host's TLS certificate comes from. The default namespace is passed as "". Pure.</summary>
 public static class CertificateSources
 {
     public static CertificateSource Of(StateSnapshot state, Service service, string host) =>
@@ -15,7 +15,6 @@ public static class CertificateSources
     public static AcmeSettings SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Acme).GetValueOrDefault(AcmeSettings.OnlyKey) ?? AcmeSettings.Default;
 
-    /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why no certificate may be ordered for the host from the ACME CA, or null</returns>
     public static string? AcmeRejection(AcmeSettings settings, string host, string ns) =>
         DnsRejection(settings, host, ns) ?? (IsRejectedByCa(settings, host)
@@ -23,17 +22,16 @@ public static class CertificateSources
                 + "or choose your own CA with 'swarmnet certificate settings --acme-directory URL'"
             : null);
 
-    /// <summary>A DNS domain is a zone with DNS-01 credentials for some namespaces. Other namespaces cannot even use
+    /// <summary>A zone with DNS-01 credentials is reserved for its allowed namespaces. Other namespaces cannot even use
     /// HTTP-01 in that zone, because all namespaces share one ACME account whose validations the CA reuses.</summary>
-    /// <param name="ns">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
     public static string? DnsRejection(AcmeSettings settings, string host, string ns)
     {
-        if (settings.DnsDomainOf(host) is not { } domain)
+        if (settings.DnsDomainOf(host) is not { } zone)
             return DomainName.IsWildcard(host) ? WildcardProblem(host) : null;
-        if (domain.AllowedNamespaces.Contains(ns) || domain.AllowedNamespaces.Contains(Namespaces.All))
+        if (zone.AllowedNamespaces.Contains(ns) || zone.AllowedNamespaces.Contains(Namespaces.All))
             return null;
-        return $"namespace {Namespaces.FromStored(ns)} may not order certificates in the domain {domain.Name}: "
+        return $"namespace {Namespaces.FromStored(ns)} may not order certificates in the domain {zone.Name}: "
             + $"ask an administrator to add namespace={Namespaces.FromStored(ns)} to the domain's --acme-dns-add, "
             + "or provide a certificate with --domain-certificate SECRET";
     }
@@ -43,17 +41,17 @@ public static class CertificateSources
         from service in state.AllNamespaces.Services.Values
         from host in HostsOf(service.Spec)
         where DnsRejection(next, host, service.Namespace) is not null
-        let usesAcme = Of(state.AllNamespaces, service, host) == CertificateSource.Acme
-        where usesAcme
-            ? DnsRejection(SettingsOf(state), host, service.Namespace) is null
-            : Of(state.AllNamespaces, next, service.Spec, host) == CertificateSource.Acme
+        let usesAcmeNow = Of(state.AllNamespaces, service, host) == CertificateSource.Acme
+        let losesAcme = usesAcmeNow && DnsRejection(SettingsOf(state), host, service.Namespace) is null
+        let switchesToAcme = !usesAcmeNow && Of(state.AllNamespaces, next, service.Spec, host) == CertificateSource.Acme
+        where losesAcme || switchesToAcme
         select (service, host);
 
     /// <returns>why the staging CA must not replace the host's stored certificate, or null</returns>
-    public static string? StagingRejection(AcmeSettings settings, DomainCertificate row, DateTimeOffset now) =>
+    public static string? StagingRejection(AcmeSettings settings, DomainCertificate stored, DateTimeOffset now) =>
         settings.DirectoryUrl == AcmeSettings.LetsEncryptStaging
-        && row.Current is { Source: not CertificateSource.Internal, Origin: not AcmeSettings.LetsEncryptStaging } kept
-        && kept.NotAfter > now
+        && stored.Current is { Source: not CertificateSource.Internal, Origin: not AcmeSettings.LetsEncryptStaging }
+        && stored.Current.NotAfter > now
             ? "the ACME directory is staging, whose certificates clients do not trust, so the current one is kept "
                 + "until it expires: use 'swarmnet certificate settings --acme-directory production'"
             : null;
@@ -63,7 +61,7 @@ public static class CertificateSources
         + $"certificate settings --acme-dns-add domain={host.TrimStart('*', '.')},provider=PROVIDER,secret=SECRET'; or "
         + "provide one with --domain-certificate SECRET, list each host with --domain, or use --domain-tls internal";
 
-    /// <summary>The hosts of its domains and redirects that can have a certificate, each once.</summary>
+    /// <summary>The distinct hosts of the spec's domains and redirects that can have a certificate.</summary>
     public static IEnumerable<string> HostsOf(ServiceSpec spec) =>
         GatewayOptions.Domains.Of(spec) is { IsEmpty: false } domains
             ? domains.Concat(GatewayOptions.Redirects.Of(spec)).Select(route => route.Host)

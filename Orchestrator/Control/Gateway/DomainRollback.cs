@@ -4,9 +4,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Adjusts a service's ingress options for a rollback. A rollback of the task template keeps the current
-/// labels, but the options in them must suit the earlier tasks. Ports, paths and access rules are always restored.
-/// Other options are restored only if their current values would not work. Pure.</summary>
+/// <summary>Adjusts a service's network policy and proxy options (the labels <c>swarmnet.domain*</c> and
+/// <c>swarmnet.http.*</c>) for a rollback. A rollback restores only the task template, but the labels must suit the
+/// earlier tasks. As many current labels as possible are kept. Pure.</summary>
 internal static class DomainRollback
 {
     /// <param name="merged">the current spec with the task template of the restored revision</param>
@@ -18,32 +18,42 @@ internal static class DomainRollback
         var template = TemplateIdentity.Canonical(restoredRevision.Spec);
         var earlierSpec = state.RevisionsOf(restoredRevision.ServiceId)
             .Last(revision => TemplateIdentity.Canonical(revision.Spec).AsSpan().SequenceEqual(template)).Spec;
-        var earlierSpecWithDomains =
-            EffectiveSpecs.NewestSpecOf(state, restoredRevision.ServiceId, restoredRevision.Number);
-        var adjusted = WithPorts(merged, earlierSpecWithDomains);
-        if (GatewayOptions.Domains.IsSet(adjusted) && state.Service(restoredRevision.ServiceId) is { } service)
-            adjusted = EarlierPaths.WithStripPrefixOf(
-                EarlierPaths.WithRoutes(state, service, adjusted, earlierSpecWithDomains), earlierSpecWithDomains);
-        adjusted = AccessRules.Restore(adjusted, earlierSpecWithDomains);
-        // Keep as many current options as possible: each step restores more only if the result still cannot work.
+        // 1. Always restore the ports, paths and access rules.
+        var adjusted = RestoreRouting(state, restoredRevision, merged);
+        // 2. If the result cannot work, discard it and restore all proxy options, with the canary options.
         if (!ProxyOptionsWork(state, adjusted, earlierSpec))
             adjusted = RestoreLabels(merged, earlierSpec, GatewayRules.DependsOnProxy);
         if (NetworkPolicyWorks(state, adjusted))
             return adjusted;
+        // 3. The current network policy cannot work with the earlier tasks, so restore the earlier policy.
         adjusted = RestoreLabels(adjusted, earlierSpec, IsNetworkPolicy);
-        // A network policy needs an overlay network, which the earlier tasks may have joined only through a domain.
+        // 4. A policy needs an overlay network, which the earlier tasks may have joined only through a proxy option.
         return NetworkPolicyWorks(state, adjusted)
             ? adjusted
             : RestoreLabels(adjusted, earlierSpec, GatewayRules.DependsOnProxy);
     }
 
-    /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
+    /// <summary>Restores ports and access rules, and adds the routes that the update removed to the current ones. The
+    /// source is the newest spec with the restored template, preferring one that has domains (host names).</summary>
+    private static ServiceSpec RestoreRouting(StateSnapshot state, ServiceRevision revision, ServiceSpec spec)
+    {
+        var earlierSpec = EffectiveSpecs.NewestSpecOf(state, revision.ServiceId, revision.Number);
+        spec = WithPorts(spec, earlierSpec);
+        if (GatewayOptions.Domains.IsSet(spec) && state.Service(revision.ServiceId) is { } service)
+        {
+            var withRemovedRoutes = EarlierPaths.WithRoutes(state, service, spec, earlierSpec);
+            spec = EarlierPaths.WithStripPrefixOf(withRemovedRoutes, earlierSpec);
+        }
+        return AccessRules.Restore(spec, earlierSpec);
+    }
+
+    /// <summary>Restores the ports on which the tasks receive mesh and gateway requests, and backend TLS.</summary>
     private static ServiceSpec WithPorts(ServiceSpec spec, ServiceSpec earlierSpec)
     {
-        var hasDomains = GatewayOptions.Domains.IsSet(earlierSpec) && GatewayOptions.Domains.IsSet(spec);
-        if (hasDomains || (HttpOptions.Ports.IsSet(earlierSpec) && HttpOptions.Ports.IsSet(spec)))
+        var bothHaveDomains = GatewayOptions.Domains.IsSet(earlierSpec) && GatewayOptions.Domains.IsSet(spec);
+        if (bothHaveDomains || (HttpOptions.Ports.IsSet(earlierSpec) && HttpOptions.Ports.IsSet(spec)))
             spec = RestoreLabels(spec, earlierSpec, label => label == HttpOptions.Ports.Label);
-        if (!hasDomains)
+        if (!bothHaveDomains)
             return spec;
         spec = RestoreLabels(
             spec, earlierSpec, label => label == GatewayOptions.Port.Label || label == RouteOptions.BackendTls.Label);

@@ -11,25 +11,24 @@ public sealed class QueueShares
 
     private readonly Dictionary<string, QueueShare> _queues = new(StringComparer.Ordinal);
 
-    /// <param name="waiting">the specs of the waiting tasks</param>
-    public QueueShares(StateSnapshot state, IEnumerable<ServiceSpec> waiting)
+    public QueueShares(StateSnapshot state, IEnumerable<ServiceSpec> pendingTaskSpecs)
     {
         Capacity = CapacityOf(state);
-        foreach (var row in state.All(StoredKinds.Namespaces).Values)
+        foreach (var definition in state.All(StoredKinds.Namespaces).Values)
         {
-            var ns = Namespaces.ToStored(row.Name);
-            _queues.Add(ns, new(ns, row.Queue ?? DefaultSettings, Capacity));
+            var ns = Namespaces.ToStored(definition.Name);
+            _queues.Add(ns, new(ns, definition.Queue ?? DefaultSettings, Capacity));
         }
         _queues.TryAdd("", new("", DefaultSettings, Capacity)); // the default namespace
         LoadAllocations(state);
         LoadGuarantees();
-        foreach (var spec in waiting)
+        foreach (var spec in pendingTaskSpecs)
             if (Of(spec.Namespace) is { IsActive: false } queue)
                 queue.IsActive = !ResourceAmount.Of(spec).IsEmpty;
         ActiveWeight = All.Where(queue => queue.IsActive).Sum(queue => queue.Weight);
     }
 
-    /// <summary>By resource.</summary>
+    /// <summary>The cluster's total of each resource, by resource name.</summary>
     public IReadOnlyDictionary<string, long> Capacity { get; }
 
     internal IEnumerable<QueueShare> All => _queues.Values;
@@ -37,12 +36,11 @@ public sealed class QueueShares
     /// <summary>The total weight of the active queues: those whose tasks hold or wait for resources.</summary>
     public int ActiveWeight { get; }
 
-    /// <summary>The <see cref="QueueShare.WeightedShare"/> of each active queue if all get their fair share. A level is a
-    /// queue's fraction of the cluster divided by its weight.</summary>
+    /// <summary>Each active queue's dominant share divided by its weight, if all get their fair share.</summary>
     public double FairWeightedShare => 1.0 / Math.Max(1, ActiveWeight);
 
     public static bool AreEnabled(StateSnapshot state) =>
-        state.All(StoredKinds.Namespaces) is { IsEmpty: false } rows && rows.Values.Any(row => row.Queue is not null);
+        state.All(StoredKinds.Namespaces) is { IsEmpty: false } all && all.Values.Any(ns => ns.Queue is not null);
 
     public static Dictionary<string, long> CapacityOf(StateSnapshot state)
     {
@@ -65,7 +63,7 @@ public sealed class QueueShares
     /// <summary>A paused node counts, because its tasks keep running.</summary>
     public static bool AddsCapacity(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
 
-    /// <param name="ns">the namespace in its stored form</param>
+    /// <param name="ns">"" for the default namespace</param>
     internal QueueShare Of(string ns)
     {
         if (!_queues.TryGetValue(ns, out var queue))
@@ -76,12 +74,12 @@ public sealed class QueueShares
     /// <summary>Excludes tasks on down or drained nodes, which would otherwise use up their queue's share.</summary>
     private void LoadAllocations(StateSnapshot state)
     {
-        var counted = new ReservationTable(state.Reservations);
+        var reservations = new ReservationTable(state.Reservations);
         foreach (var id in state.AllocatedByNode.Keys)
             if (state.Nodes.GetValueOrDefault(id) is not { } node || !AddsCapacity(node))
                 foreach (var task in state.TasksOn(new NodeId(id)).Values.Where(TaskTable.OccupiesNode))
-                    counted.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
-        foreach (var (key, amount) in counted.ToImmutable())
+                    reservations.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
+        foreach (var (key, amount) in reservations.ToImmutable())
         {
             var slash = key.IndexOf('/', StringComparison.Ordinal); // namespace/resource
             Of(key[..slash]).Load(key[(slash + 1)..], amount.Total, amount.Stopping);

@@ -2,11 +2,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Allocates a node's generic resources (such as GPUs) and dynamic host ports to a task.</summary>
+/// <summary>Allocates a node's generic resources and dynamic host ports to a task. A generic resource is either a plain
+/// count, or a set of devices, such as GPUs, each of which has its device ID in <c>Unit</c>.</summary>
 internal static class NodeAllocator
 {
-    /// <summary>Linux's ephemeral port range.</summary>
-    private const uint FirstEphemeral = 32_768, LastEphemeral = 60_999;
+    private const uint FirstEphemeral = 32_768, LastEphemeral = 60_999; // Linux's ephemeral port range
 
     /// <summary>The host port ranges to pick from. Sorted by end, so ranges with fewer choices go first.</summary>
     /// <param name="assignsPorts">gives an unspecified port the ephemeral range; otherwise the engine picks it</param>
@@ -18,32 +18,32 @@ internal static class NodeAllocator
         .Where(port => port.PublishedEnd > port.Published)
         .OrderBy(port => port.PublishedEnd).ThenBy(port => port.Published);
 
-    /// <summary>The free amount of a resource kind. If it has named units, such as GPU IDs, only they count.</summary>
+    /// <summary>The free amount of a resource kind. If the node lists devices of that kind, only they count.</summary>
     public static long FreeOf(string kind, NodeResources capacity, NodeAllocation allocated)
     {
-        var (isNamed, free) = (false, 0L);
+        var (hasDevices, free) = (false, 0L);
         foreach (var resource in capacity.Generic)
-            if (resource.Kind == kind && resource.Unit.Length > 0)
+            if (resource.Kind == kind && IsDevice(resource))
             {
-                isNamed = true;
+                hasDevices = true;
                 free += allocated.HasUnit(resource) ? 0 : 1;
             }
-        return isNamed ? free : TotalOf(kind, capacity) - allocated.Generic.GetValueOrDefault(kind);
+        return hasDevices ? free : TotalOf(kind, capacity) - allocated.Generic.GetValueOrDefault(kind);
     }
 
     public static long TotalOf(string kind, NodeResources capacity)
     {
-        var (named, counted) = (0L, 0L);
+        var (devices, counted) = (0L, 0L);
         foreach (var resource in capacity.Generic)
         {
             if (resource.Kind != kind)
                 continue;
-            if (resource.Unit.Length > 0)
-                named++;
+            if (IsDevice(resource))
+                devices++;
             else
                 counted = resource.Count > long.MaxValue - counted ? long.MaxValue : counted + resource.Count;
         }
-        return named > 0 ? named : counted;
+        return devices > 0 ? devices : counted;
     }
 
     /// <param name="skipped">free ports to skip in each range (wrapping), to avoid those that failed to bind</param>
@@ -55,7 +55,7 @@ internal static class NodeAllocator
         var request = group.Request;
         if (request.Generic.IsEmpty && request.PortRanges.IsEmpty && shared.IsEmpty)
             return null;
-        var generic = request.Generic.SelectMany(requested => UnitsFor(requested, node, allocated));
+        var generic = request.Generic.SelectMany(requested => Allocate(requested, node, allocated));
         TryChoosePorts(group, node, allocated, skipped, out var ports);
         return new TaskAllocation { Generic = [.. generic], Ports = ports, Shared = shared };
     }
@@ -77,23 +77,25 @@ internal static class NodeAllocator
     }
 
     private static IEnumerable<uint> FreePortsIn(
-        PortConfig range, TaskGroupContext group, Node node, NodeAllocation allocated, ImmutableArray<PortConfig> chosen)
+        PortConfig range, TaskGroupContext group, Node node, NodeAllocation allocated, ImmutableArray<PortConfig> taken)
     {
         for (var number = range.Published; number <= range.PublishedEnd; number++)
         {
             var port = HostPort.Of(range with { Published = number });
             if (allocated.IsFree(port) && !group.Request.Ports.Any(port.ClashesWith)
-                && !chosen.Any(other => HostPort.Of(other).ClashesWith(port))
+                && !taken.Any(other => HostPort.Of(other).ClashesWith(port))
                 && group.Networks.PublisherOf(port) is null && !group.Networks.IsGatewayPort(port, node))
                 yield return number;
         }
     }
 
-    private static IEnumerable<GenericResource> UnitsFor(GenericResource requested, Node node, NodeAllocation allocated)
+    private static IEnumerable<GenericResource> Allocate(GenericResource requested, Node node, NodeAllocation allocated)
     {
-        var named = node.Description.Resources.Generic
-            .Where(unit => unit.Kind == requested.Kind && unit.Unit.Length > 0).ToArray();
-        return named.Length == 0 ? [requested] : named.Where(unit => !allocated.HasUnit(unit))
-            .OrderBy(unit => unit.Unit, StringComparer.Ordinal).Take((int)Math.Min(requested.Count, int.MaxValue));
+        var devices = node.Description.Resources.Generic
+            .Where(resource => resource.Kind == requested.Kind && IsDevice(resource)).ToArray();
+        return devices.Length == 0 ? [requested] : devices.Where(device => !allocated.HasUnit(device))
+            .OrderBy(device => device.Unit, StringComparer.Ordinal).Take((int)Math.Min(requested.Count, int.MaxValue));
     }
+
+    private static bool IsDevice(GenericResource resource) => resource.Unit.Length > 0;
 }

@@ -32,7 +32,8 @@ public sealed class SchedulingRequest
         Ports = spec.Endpoint is null ? [] : [.. HostPort.Of(spec)];
         Networks = state.NetworksOf(spec);
         EncryptedNetwork = Networks.FirstOrDefault(static network => network.Spec.IsEncrypted);
-        PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: !Networks.IsEmpty)];
+        var hasOverlay = !Networks.IsEmpty;
+        PortRanges = spec.Endpoint is null ? [] : [.. NodeAllocator.RangesOf(spec.Endpoint, assignsPorts: hasOverlay)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
         Restrictions = spec.Restrictions | current.Restrictions;
@@ -97,11 +98,12 @@ public sealed class SchedulingRequest
     /// <summary>The node must support networking, even for node-local networks.</summary>
     public bool UsesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
-    public AgentCapabilities RequiredCapabilities { get; }
+    public AgentCapabilities RequiredCapabilities { get; } // agent features, not Linux capabilities
 
     /// <summary>A templated secret or config reads pod fields, as with the Kubernetes downward API.</summary>
     public bool HasPodFieldsInFiles { get; }
 
+    /// <summary>Like a pod security policy: limits on a service whose author lacks host permissions.</summary>
     public HostRestrictions Restrictions { get; }
 
     public ImmutableArray<string> Plugins { get; }
@@ -128,12 +130,13 @@ public sealed class SchedulingRequest
         {
             var placement = Spec.Template.Placement;
             var hasMounts = Spec.Template.HasMounts();
+            // A pushed image is stored on the nodes instead of in a registry.
             var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
             var hasExtraSubnets = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
             var hasRules = !Constraints.IsEmpty || !SoftConstraints.IsEmpty || placement is { Spread.IsEmpty: false };
             var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || UsesNetworks;
-            var needsFeatures = RequiredCapabilities != AgentCapabilities.None || Restrictions != HostRestrictions.None;
-            var isUnconstrained = !hasRules && !needsHostSetup && !needsFeatures && !hasMounts && !isPushed;
+            var needsCapabilities = RequiredCapabilities != 0 || Restrictions != 0;
+            var isUnconstrained = !hasRules && !needsHostSetup && !needsCapabilities && !hasMounts && !isPushed;
             var otherRequirements = isUnconstrained ? "" : Encode(
                 Constraints.Select(constraint => constraint?.Text ?? ""),
                 SoftConstraints.Select(soft => soft.Text),
@@ -150,7 +153,7 @@ public sealed class SchedulingRequest
     {
         if (!Networks.IsEmpty)
             return ["overlay"];
-        return UsesNetworks ? ["own"] : [];
+        return UsesNetworks ? ["own"] : []; // only node-local networks, such as host or bridge
     }
 
     private static string? FindMissingNetwork(ServiceSpec spec, StateSnapshot state) =>
@@ -162,9 +165,9 @@ public sealed class SchedulingRequest
         | GatewayRequirements.Of(state, current, Networks) | ServiceNameRequirements.Of(state, Networks)
         | PrimaryDnsRequirement.Of(state, Networks);
 
-    /// <summary>The node agent features that the task template needs. <c>Teams</c> is namespace support.</summary>
     private AgentCapabilities CapabilitiesOfTemplate(ServiceSpec spec, StateSnapshot state) =>
-        (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
+        (spec.Namespace.Length > 0 ? AgentCapabilities.MultiTenancy : 0)
+        | (Networks.Any(static network => !network.SharedWith.IsEmpty) ? AgentCapabilities.MultiTenancy : 0)
         | (PodFeatures.FirstUsedBy(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentCapabilities.Pods)
         | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentCapabilities.Pods : 0)
         | (spec.Template.UsesFiles() ? AgentCapabilities.TaskFiles : 0)
@@ -188,6 +191,7 @@ public sealed class SchedulingRequest
     }
 }
 
+/// <param name="SizeClass">the bucket of the task's estimated load; 0 without an estimate</param>
 /// <param name="Other">all other requirements, encoded as text</param>
 internal readonly record struct RankingKey(
     SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int SizeClass, string Other);

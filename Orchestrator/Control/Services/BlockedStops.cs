@@ -23,7 +23,7 @@ public sealed class BlockedStops(StateSnapshot state)
         return mustStop ? BudgetReasonOf(task, service) : null;
     }
 
-    /// <summary>Queries the <see cref="DisruptionCheck"/>, which works like the Kubernetes eviction API.</summary>
+    /// <returns>why a disruption budget forbids the stop; null if none does</returns>
     private string? BudgetReasonOf(ServiceTask task, Service service)
     {
         var budgets = BudgetCheckOf(service);
@@ -64,11 +64,12 @@ public sealed class BlockedStops(StateSnapshot state)
         return reason;
     }
 
-    /// <summary>Only the wait for another member of a database cluster has a timeout, so only its gate needs the time.
-    /// A task is updated when that wait ends, so the latest update time serves as the clock.</summary>
+    /// <summary>The check needs the time only for the timeout of a wait for another member of a database cluster. The
+    /// end of that wait writes a task record, so the time of the latest write can stand in for a clock.</summary>
     private DisruptionCheck BudgetCheckOf(Service service)
     {
-        if (!DatabasePeers.IsCandidate(state, service))
+        var mayBeDatabaseMember = DatabasePeers.IsCandidate(state, service);
+        if (!mayBeDatabaseMember)
             return _budgetsWithoutTime;
         var metadata = state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta);
         return new(state, metadata.Max(meta => meta.UpdatedAt));
@@ -79,7 +80,7 @@ public sealed class BlockedStops(StateSnapshot state)
         if (_rollouts.TryGetValue(service.Id, out var known))
             return known;
         // This plan is never applied, so it gets a dummy time and a dummy ID generator.
-        var plan = new TaskPlan(new(state, default, new(static _ => { })), service.Id);
+        var plan = new TaskPlan(new ReconcileContext(state, Now: default, new IdSource(static _ => { })), service.Id);
         var progress = new UpdateProgress(plan, service);
         return _rollouts[service.Id] = new(progress, progress.Replacements());
     }

@@ -6,22 +6,22 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Keeps a service's tasks from starting until its dependencies are ready, like Compose's depends_on. Applies to the
-/// first start and to every task of a job. A service that has run before restarts even if a dependency is unavailable.
-/// A first start also waits for the one-shots (run-once services, such as migrations) of an earlier deployment.
-/// </summary>
+/// <summary>Keeps a service's tasks from starting until its dependencies are ready, like Compose's depends_on, and
+/// until the one-shots of an earlier deployment have ended. Applies to a service's first start, and to every run of a
+/// job or migration. Any other start is a restart, which proceeds even if a dependency is unavailable.</summary>
+/// <remarks>A migration is a Helm hook, or a service whose completion other services depend on. A one-shot is a
+/// migration, or a job without a schedule.</remarks>
 public static class StartGate
 {
     /// <returns>what the tasks wait for; null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, Service service)
     {
-        if (OneShots.AwaitedBy(state, service) is { } running && !HasRunBefore(state, service))
+        if (OneShots.AwaitedBy(state, service) is { } running && !IsRestart(state, service))
             return $"waiting for {running}";
         var dependencies = ServiceOptions.DependsOn.Of(service.Spec);
         if (dependencies.IsEmpty)
             return null;
-        if (HasRunBefore(state, service))
+        if (IsRestart(state, service))
             return ReasonToDelayRestart(state, service);
         foreach (var dependency in dependencies)
         {
@@ -46,7 +46,7 @@ public static class StartGate
         if (isPostHook || !HasUnfinishedUpdate(other))
             return null;
         // A task that runs only once must not run against a partly updated dependency.
-        var runsOnce = OneShots.IsOneShot(state, service) || ActsAsJob(state, service);
+        var runsOnce = OneShots.IsOneShot(state, service) || IsComposeJobRerun(state, service);
         return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 
@@ -74,26 +74,31 @@ public static class StartGate
     /// <summary>False for a stuck or crash-looping task: dependents do not wait, as they may work without it.</summary>
     private static bool IsAboutToServe(StateSnapshot state, ServiceTask task)
     {
-        if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
+        if (IsMarkedForShutdown(task) || task.Restart is { Failures: >= Restarts.CrashLoop })
             return false;
         if (task.Status.State.IsTerminal())
             return !Restarts.IsFinal(state, task);
-        return !NodeEviction.IsNodeLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
+        var isStuck = task.Status is { State: not TaskState.Starting, Error: not "" };
+        return !NodeEviction.IsNodeLost(state, task) && !isStuck;
     }
 
-    /// <summary>Always false for jobs and migrations, which wait for their dependencies before every run. A running
-    /// task counts even without a start time, which version 0.1 did not store.</summary>
-    private static bool HasRunBefore(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
-        && state.TasksOf(service.Id).Values.Any(
-            task => task.RunningSince is not null || task.Status.State == TaskState.Running)
-        && !ActsAsJob(state, service) && !OneShots.IsMigration(state, service);
+    private static bool IsRestart(StateSnapshot state, Service service) =>
+        !service.Spec.Mode.IsJob && state.TasksOf(service.Id).Values.Any(HasRun)
+        && !IsComposeJobRerun(state, service) && !OneShots.IsMigration(state, service);
+
+    /// <summary>A running task counts even without a start time, which version 0.1 did not store.</summary>
+    private static bool HasRun(ServiceTask task) =>
+        task.RunningSince is not null || task.Status.State == TaskState.Running;
+
+    private static bool IsMarkedForShutdown(ServiceTask task) => task.Desired > TaskState.Complete;
 
     /// <summary>False for an update paused after its canaries: it replaces no tasks, and may wait for days.</summary>
     private static bool HasUnfinishedUpdate(Service service) =>
         service.UpdateStatus is { IsInProgress: true } or { HasFailed: true } or { State: UpdateState.RollbackPaused };
 
-    /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
-    private static bool ActsAsJob(StateSnapshot state, Service service) =>
+    /// <summary>Compose files often describe a job as an ordinary service that is not restarted. Once it has completed,
+    /// an update of that service runs it again.</summary>
+    private static bool IsComposeJobRerun(StateSnapshot state, Service service) =>
         service.Spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure
         && service.UpdateStatus is { IsInProgress: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
@@ -119,18 +124,18 @@ public static class StartGate
         StartCondition.Started => ReliableTasks(state, service).Any(
             task => task.Status.State is TaskState.Starting or TaskState.Running or TaskState.Complete),
         StartCondition.Healthy => ReliableTasks(state, service).Any(
-            task => task.Status.CurrentState == TaskState.Running),
+            task => task.Status.CurrentState == TaskState.Running), // unlike State, excludes a restarting container
         StartCondition.Completed => HasCompleted(state, service),
     };
 
     /// <summary>Excludes unfinished tasks on lost nodes, and tasks that an update is about to replace.</summary>
     private static IEnumerable<ServiceTask> ReliableTasks(StateSnapshot state, Service service)
     {
-        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete
+        var tasks = state.TasksOf(service.Id).Values.Where(task => !IsMarkedForShutdown(task)
             && (task.Status.State.IsTerminal() || !NodeEviction.IsNodeLost(state, task)));
-        // A migration must not start against a database that is about to stop.
-        var isUpdating = service.UpdateStatus is { IsInProgress: true } && !UpdateGate.IsBlocked(state, service);
-        return isUpdating ? tasks.Where(new UpToDate(state, service).Includes) : tasks;
+        // A migration must not start against a database that is about to stop. A blocked update stops no tasks.
+        var isReplacingTasks = service.UpdateStatus is { IsInProgress: true } && !UpdateGate.IsBlocked(state, service);
+        return isReplacingTasks ? tasks.Where(new UpToDate(state, service).Includes) : tasks;
     }
 
     /// <summary>An unfinished task prevents completion even if its node is lost.</summary>
@@ -138,7 +143,7 @@ public static class StartGate
     {
         if (service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;
-        var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
+        var tasks = state.TasksOf(service.Id).Values.Where(task => !IsMarkedForShutdown(task));
         return tasks.Any() && tasks.All(task => task.Status.State == TaskState.Complete)
             && tasks.All(new UpToDate(state, service).Includes);
     }

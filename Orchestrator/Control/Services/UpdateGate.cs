@@ -4,11 +4,9 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// Delays a service's update until the jobs in its <c>depends_on</c> have completed their new run. Both an update and a
-/// rollback also wait until the one-shot tasks of an earlier deployment, such as a migration, have ended. Nothing is
-/// stored, so the update continues as soon as a run succeeds. Pure.
-/// </summary>
+/// <summary>Blocks a service's update until the jobs in its <c>depends_on</c> have completed their new run, or if the
+/// service is about to be pruned. Both an update and a rollback also wait for the one-shot tasks, such as a migration,
+/// of an earlier deployment. Nothing is stored, so the update continues as soon as a run succeeds. Pure.</summary>
 public static class UpdateGate
 {
     public static bool IsBlocked(StateSnapshot state, Service service) => AwaitedJobs(state, service).Any()
@@ -40,7 +38,8 @@ public static class UpdateGate
         ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
             .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>();
 
-    /// <summary>The service was removed from its stack, but serves its routes until another takes them over.</summary>
+    /// <summary>A deployment has removed the service from its stack. The service keeps its old tasks, which serve its
+    /// HTTP routes until another service takes them over.</summary>
     private static bool AwaitsPruning(Service service) =>
         service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
@@ -53,25 +52,25 @@ public static class UpdateGate
             || new BlockedStops(state).ReasonUpdateIsBlocked(service) is not { } reason)
             return service.UpdateStatus;
         var wait = $"waits for a task that cannot stop yet: {reason}";
-        // Clients of version 0.4 recognize a held update by the words "update waits for".
+        // Clients of version 0.4 recognize a blocked update by the words "update waits for".
         return status.State == UpdateState.Updating
             ? status.WithMessage($"update {wait}", UpdateReason.Held)
             : status.WithMessage($"{status.Message}; rollback {wait}");
     }
 
-    /// <summary>The outcome of the last user-triggered run. A later scheduled run counts only if it succeeds.</summary>
+    /// <summary>The last manual run (no DueAt) decides. A later scheduled run counts only if it succeeds.</summary>
     private static JobOutcome OutcomeOf(StateSnapshot state, Service service)
     {
         if (service.Job is not { } job)
             return OutcomeOfTasks(state, service);
-        return job.Runs.LastOrDefault(run => run.DueAt is null || run.Outcome == JobOutcome.Complete)?.Outcome
-            ?? JobOutcome.Complete;
+        var decisiveRun = job.Runs.LastOrDefault(run => run.DueAt is null || run.Outcome == JobOutcome.Complete);
+        return decisiveRun?.Outcome ?? JobOutcome.Complete;
     }
 
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
     private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service service)
     {
-        // After an automatic rollback the previous template completes, but the new one has still failed.
+        // An automatic rollback clears PreviousRevision. The restored template completes, but the new one has failed.
         if (service.PreviousRevision is null
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted })
             return JobOutcome.Failed;

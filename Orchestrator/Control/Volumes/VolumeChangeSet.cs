@@ -5,15 +5,15 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>A unit of work over the volume table: it loads records on first use, and collects uncommitted changes.
 /// Each <see cref="Volume"/> record describes one node's copy of a volume. A copy is active while tasks may mount it,
-/// and stale once it has been replaced.</summary>
+/// and stale once it has been replaced. An active copy is also bound, like a local PersistentVolume, unless each node
+/// has its own copy. <c>EngineName</c> is the name of the copy's Docker volume.</summary>
 internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
 {
     private readonly Dictionary<string, List<Volume>> _copies = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Name, string Slot), Volume> _bySlot = [];
     private readonly SortedDictionary<string, Change> _changes = new(StringComparer.Ordinal);
 
-    /// <summary>The store allows one bound copy per volume (<see cref="Volume.IsBound"/>). Bound copies therefore come
-    /// last, after the change that unbinds the old one.</summary>
+    /// <summary>The store allows one bound copy per volume, so a bound copy comes after the old one's change.</summary>
     public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
 
     public static Change ChangeOf(Volume volume) =>
@@ -31,7 +31,7 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
         return _bySlot.GetValueOrDefault((name, slot));
     }
 
-    /// <summary>Creates a record without adding it to the draft.</summary>
+    /// <summary>Creates a record without adding it to the change set.</summary>
     /// <param name="idSeed">unique text from which the ID is derived</param>
     public Volume New(string name, Node node, string idSeed) => new()
     {
@@ -56,7 +56,7 @@ internal sealed class VolumeChangeSet(StateSnapshot state, DateTimeOffset now)
     public Volume WithNextGeneration(Volume volume)
     {
         if (state.Format < Formats.DataSafety)
-            return volume;
+            return volume; // the cluster's state format is too old to store a generation
         var reported = state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName)?.Identity;
         var highest = Load(volume.Name).Select(copy => copy.Generation).Append(reported?.Generation ?? 0).Max();
         return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), highest + 1) };

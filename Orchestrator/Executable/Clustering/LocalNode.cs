@@ -23,14 +23,12 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>
-/// Implements <c>docker swarm init</c>, <c>join</c>, <c>leave</c> and <c>unlock</c> for this host, one at a time. Its
-/// membership is none, worker or manager. "Locked" means that autolock has encrypted its files, and it awaits the key.
-/// </summary>
+/// <summary>Implements <c>docker swarm init</c>, <c>join</c>, <c>leave</c> and <c>unlock</c> for this host, one at a
+/// time. Its membership is none, worker or manager. "Locked" means that autolock has encrypted its files, and it awaits
+/// the key. A clone is a host with a copy of another host's node identity, such as a duplicated VM.</summary>
 internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 {
-    /// <summary>How long daemon shutdown waits for a cancelled command.</summary>
-    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ShutdownWaitForCommand = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RemovalRetryDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan FencePollInterval = TimeSpan.FromMilliseconds(500);
 
@@ -50,13 +48,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly SemaphoreSlim _commandLock = new(1);
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Channel<RunningNode> _removalNotices = Channel.CreateBounded<RunningNode>(1);
-    private volatile RunningNode? _membership;
+    private volatile RunningNode? _runningNode;
+    private volatile StoredNode? _lockedState; // null unless the node is locked
 
     /// <summary>The idempotency key of a join that has not returned a certificate yet.</summary>
     private string? _joinKey;
-
-    /// <summary>The stored membership while locked. <see cref="HostContext.Encryption"/> is the autolock cipher.</summary>
-    private volatile StoredNode? _lockedMembership;
 
     public LocalNode(HostContext context)
     {
@@ -67,7 +63,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _logger = context.Logging.For("NodeMembership.LocalNode");
         _leaveSteps = new LeaveSteps(context, _logger);
         _rejoin = new WorkerRejoin(context, _logger);
-        _roleLoop = new RoleLoop(context, _stateFile, () => _membership, _logger);
+        _roleLoop = new RoleLoop(context, _stateFile, () => _runningNode, _logger);
         _identityWatch = new IdentityWatch(context.Time);
         _localEngine = HostDescription.Read(context.Options);
         _diagnostics = new DiagnosticsReader(context, () => new PosixDisk());
@@ -79,22 +75,22 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public ApiContext Api { get; }
 
     /// <summary>Null while this host is in no cluster, or is locked.</summary>
-    public RunningNode? Current => _membership;
+    public RunningNode? Current => _runningNode;
 
-    /// <summary>Null without discovery.</summary>
+    /// <summary>Null unless automatic discovery of managers is enabled.</summary>
     public Func<CancellationToken, Task<DiscoveryDiagnostics>>? DiagnoseDiscovery { private get; set; }
 
-    public LocalEngine Engine => _membership is { } current ? _localEngine.With(current.Description) : _localEngine;
+    public LocalEngine Engine => _runningNode is { } current ? _localEngine.With(current.Description) : _localEngine;
 
-    public ILocalNetworks? Networks => _membership?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
+    public ILocalNetworks? Networks => _runningNode?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
 
     public string? EngineSocket => UsesDocker ? _context.Options.DockerSocket : null;
 
-    private bool UsesDocker => _membership is { } current
+    private bool UsesDocker => _runningNode is { } current
         ? current.State.Runtime == RuntimeFactory.Docker
         : _context.Options.Runtime != RuntimeChoice.Process && File.Exists(_context.Options.DockerSocket);
 
-    public LocalNodeStatus Status => _membership?.Status ?? (_lockedMembership is { } locked
+    public LocalNodeStatus Status => _runningNode?.Status ?? (_lockedState is { } locked
         ? new LocalNodeStatus
         {
             Role = LocalNodeRole.Manager, NodeId = new NodeId(locked.NodeId), IsLocked = true,
@@ -122,7 +118,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         if (_context.Encryption.IsLocked)
         {
-            _lockedMembership = state;
+            _lockedState = state;
             LogLocked(_logger);
             return;
         }
@@ -137,18 +133,18 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task UnlockAsync(byte[] key, CancellationToken ct)
     {
         using var scope = await SerializeCommandAsync(ct);
-        if (_lockedMembership is null)
+        if (_lockedState is null)
             throw ApiException.Conflict("swarm is not locked");
         if (!_context.Encryption.TryUnlock(key))
             throw new ApiException(401, "swarm could not be unlocked: invalid key provided");
         await ResumeOrExitAsync();
-        _lockedMembership = null;
+        _lockedState = null;
     }
 
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
         using var scope = await SerializeCommandAsync(ct);
-        if (_membership?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
+        if (_runningNode?.Manager?.Replica.Store is not { Current.Cluster: not null } store)
             return;
         try
         {
@@ -182,7 +178,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             LogCreated(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
-        await _membership!.Manager!.WaitUntilReadyAsync(new NodeId(id), ct);
+        await _runningNode!.Manager!.WaitUntilReadyAsync(new NodeId(id), ct);
         return id;
     }
 
@@ -191,7 +187,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
         using var scope = await SerializeCommandAsync(ct);
-        if (_membership is { } member)
+        if (_runningNode is { } member)
         {
             await RejoinAsync(member, command, ct);
             return;
@@ -205,7 +201,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         using var renewed = await _rejoin.RenewAsync(member, command, ct);
         var state = member.State.Copy();
         state.Managers = [.. command.RemoteAddresses];
-        _membership = null;
+        _runningNode = null;
         try
         {
             await member.DisposeAsync();
@@ -218,7 +214,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    /// <summary>Does nothing on a host that is a member, or that has left a cluster.</summary>
+    /// <summary>Joins automatically, with the daemon's token file. Skips a current or former cluster member.</summary>
     /// <param name="managers">returns the addresses to keep, once this host has its certificate</param>
     /// <exception cref="ApiException">the join failed; nothing is left of the attempt</exception>
     public async Task JoinUnattendedAsync(
@@ -230,7 +226,6 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             await JoinAsNonMemberAsync(command, managers, ct);
     }
 
-    /// <summary>Gets a certificate, joins the Raft group if it is a manager's, and then starts the agent.</summary>
     private async Task JoinAsNonMemberAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
@@ -288,16 +283,16 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         using var scope = await SerializeCommandAsync(aborted);
         var ct = _shutdown.Token;
-        if (_lockedMembership is { } locked)
+        if (_lockedState is { } locked)
         {
             await _leaveSteps.RemoveTasksAsync(locked, ct);
             EndStoredMembership();
             DeleteLocalState();
-            _lockedMembership = null;
+            _lockedState = null;
             LogLeft(_logger, locked.ClusterId);
             return;
         }
-        if (_membership is not { } current)
+        if (_runningNode is not { } current)
             throw ApiException.Unavailable("This node is not part of a swarm");
         if (current.Manager is { Replica.IsOnlyMember: false } manager)
             await _leaveSteps.StepDownAsync(ContextOf(manager), manager.Replica, ct);
@@ -329,25 +324,26 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             LogRestored(_logger, state.ClusterId, state.NodeId);
             return state.NodeId;
         });
-        await _membership!.Manager!.WaitUntilReadyAsync(new NodeId(id), ct);
+        await _runningNode!.Manager!.WaitUntilReadyAsync(new NodeId(id), ct);
         return restore.Outcome();
     }
 
     public async Task<ImmutableArray<TaskResourceUsage>> ReadUsageAsync(CancellationToken ct) =>
-        _membership is { } current ? await current.ReadUsageAsync(ct) : [];
+        _runningNode is { } current ? await current.ReadUsageAsync(ct) : [];
 
     public async Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct) =>
-        _membership is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
+        _runningNode is { } current ? await current.Traffic.ReadTotalsAsync(ct) : null;
 
+    /// <summary>Queries the leader for the local Docker volumes and images that services use.</summary>
     public async Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct) =>
-        _membership is { } current
+        _runningNode is { } current
             ? await new EngineUseClient(current.Agent, current.Identity, _context.Time).ReadAsync(request, ct)
             : null;
 
-    public RoutedNetwork? FindNetwork(NetworkId id) => _membership?.FindNetwork(id);
+    public RoutedNetwork? FindNetwork(NetworkId id) => _runningNode?.FindNetwork(id);
 
     public async Task<HostDiagnostics> CollectDiagnosticsAsync(CancellationToken ct) =>
-        await _diagnostics.ReadAsync(_membership, ct) with
+        await _diagnostics.ReadAsync(_runningNode, ct) with
         {
             Discovery = DiagnoseDiscovery is { } diagnose ? await diagnose(ct) : null, Node = Status,
         };
@@ -356,7 +352,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private async Task<string> ForceNewClusterAsync(InitCommand command)
     {
         NodeRoleErrors.RequireManager(Status);
-        var current = _membership!;
+        var current = _runningNode!;
         var state = current.State.Copy();
         state.Managers = []; // the former managers might report this node as removed
         if (ForcedAddress.Of(command, state, _context) is { } chosen)
@@ -364,11 +360,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (command.DataPathAddress.Length > 0)
             state.DataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         Api.Manager = null;
-        _membership = null;
+        _runningNode = null;
         try
         {
             await current.DisposeAsync();
-            // Save first: the member requests the address stored here, regardless of its log.
+            // Save first: on restart, the manager announces the address from this file, whatever its Raft log says.
             _stateFile.Save(state);
             ForcedCluster.Create(state, _context);
         }
@@ -403,8 +399,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         Api.Manager = null;
         await _shutdown.CancelAsync();
         // Let a running command finish its rollback undisturbed.
-        var hasLock = await _commandLock.WaitAsync(CommandTimeout);
-        if (_membership is { } current)
+        var hasLock = await _commandLock.WaitAsync(ShutdownWaitForCommand);
+        if (_runningNode is { } current)
             await current.DisposeAsync();
         Api.Dispose();
         _registries.Dispose();
@@ -422,7 +418,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task FenceWhileLockedAsync(CancellationToken ct)
     {
         var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);
-        while (_lockedMembership is not null && fence.HasTasks)
+        while (_lockedState is not null && fence.HasTasks)
         {
             if (fence.IsLeaseExpired && await TryFenceAsync(fence, ct))
                 return;
@@ -433,7 +429,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
     {
         using var scope = await SerializeCommandAsync(ct);
-        if (_lockedMembership is not { } state)
+        if (_lockedState is not { } state)
             return true;
         using var network = RunningNode.NetworkOf(state, _context);
         await using var runtime = RuntimeFactory.Create(
@@ -456,7 +452,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private async Task<bool> TryLeaveAsync(RunningNode removed, CancellationToken ct)
     {
         using var scope = await SerializeCommandAsync(ct);
-        if (_membership != removed)
+        if (_runningNode != removed)
             return true;
         if (!await _leaveSteps.TryStopTasksAsync(removed, ct))
             return false;
@@ -474,10 +470,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryReconcileRoleAsync(CancellationToken ct)
     {
-        // A clone is a second host with this manager's identity. Commands must not wait seconds for the probe.
-        var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
+        // Probe before taking the lock, so that commands do not wait seconds for the result.
+        var clone = _runningNode is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
         using var scope = await SerializeCommandAsync(ct);
-        if (_membership is not { } current)
+        if (_runningNode is not { } current)
             return true;
         if (current == clone)
             await _leaveSteps.TryStopTasksAsync(clone, ct);
@@ -492,7 +488,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryRestartAsync(RunningNode node)
     {
-        (Api.Manager, _membership) = (null, null);
+        (Api.Manager, _runningNode) = (null, null);
         await node.DisposeAsync();
         try
         {
@@ -513,7 +509,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         History = manager.Replica.History,
         Plugins = _context.Plugins,
-        OneOffs = manager.Replica.OneOffs,
+        OneOffs = manager.Replica.OneOffs, // the sessions of exec --new
         Stats = manager.Output,
         Streams = manager.Streams,
         Usage = manager.Usage,
@@ -526,12 +522,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         started = RunningNode.Start(
             new RunningNodeContext(state, identity, manager), _context, new NodeEvents(
                 () => _removalNotices.Writer.TryWrite(started!), _identities.Save, _roleLoop.Wake));
-        _membership = started;
+        _runningNode = started;
         SetApiManager(manager);
         _roleLoop.Wake();
     }
 
-    /// <summary>Starts the only manager of a cluster that is new or restored.</summary>
     /// <param name="transaction">builds the next log entry from the advertised address</param>
     private async Task<StoredNode> StartFirstManagerAsync(
         FirstManager first, Func<string, Transaction> transaction, List<IAsyncDisposable> undo, CancellationToken ct)
@@ -553,7 +548,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         EndStoredMembership();
         Api.Manager = null;
-        _membership = null;
+        _runningNode = null;
         await _leaveSteps.LeaveNetworksAsync(current.LeaveNetworksAsync);
         await current.DisposeAsync();
         DeleteLocalState();
@@ -583,7 +578,6 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _context.Encryption.Remove();
     }
 
-    /// <summary>Runs the steps of becoming a node, and rolls all of them back if one fails.</summary>
     private async Task<string> RunWithRollbackAsync(Func<List<IAsyncDisposable>, Task<string>> steps)
     {
         var undo = new List<IAsyncDisposable>();

@@ -3,11 +3,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>
-/// Raft membership requests, sent to the cluster port with a manager certificate. Only the leader serves them. An error
-/// is a status with a plain-text message: 400 malformed, 403 not a manager, 409 conflict, 410 member removed
-/// permanently, 503 not the leader (<see cref="Core.Model.ClusterPaths.LeaderHeader"/>) or busy.
-/// </summary>
+/// <summary>Raft membership requests, sent to the cluster port with a manager certificate. Only the leader serves them.
+/// An error is a status with a plain-text message: 400 malformed, 403 not a manager, 409 conflict, 410 member removed
+/// permanently, 503 not the leader (<see cref="Core.Model.ClusterPaths.LeaderHeader"/>) or busy.</summary>
 public static class GroupPaths
 {
     /// <summary>GET: → <see cref="RaftGroup"/>.</summary>
@@ -17,7 +15,7 @@ public static class GroupPaths
     /// Idempotent.</summary>
     public const string Join = "/swarmnet/v1/raft/join";
 
-    /// <summary>GET, on any manager: → <see cref="GroupEndpoints.InstanceId"/>.</summary>
+    /// <summary>GET, on any manager: → the random ID of its daemon process, which reveals a cloned host.</summary>
     public const string Process = "/swarmnet/v1/raft/process";
 }
 
@@ -28,13 +26,13 @@ public sealed record RaftJoinRequest
     /// <summary>Chosen at random each time a host becomes a manager; never 0.</summary>
     [Key(0)] public ulong MemberId { get; init; }
 
-    /// <summary>The ID of the group in which the member's log began. A forced recovery creates a new ID.</summary>
+    /// <summary>The Raft cluster ID (as in etcd) of the member's log. A forced recovery creates a new ID.</summary>
     [Key(1)] public ulong Incarnation { get; init; }
 
     /// <summary>The advertised address, <c>ip:port</c>. The member must already be listening on it.</summary>
     [Key(2)] public string Address { get; init; } = "";
 
-    /// <inheritdoc cref="Raft.Transport.PeerHello.Format"/>
+    /// <summary>The newest version of the log entry format that the member can read.</summary>
     [Key(3)] public int Format { get; init; } = Formats.Lowest;
 }
 
@@ -42,7 +40,7 @@ public sealed record RaftJoinRequest
 [MessagePackObject]
 public sealed record RaftGroup
 {
-    [Key(0)] public ulong Incarnation { get; init; }
+    [Key(0)] public ulong Incarnation { get; init; } // the Raft cluster ID
 
     /// <summary>Each member's <c>ip:port</c>.</summary>
     [Key(1)] public ImmutableArray<string> Managers { get; init; } = [];

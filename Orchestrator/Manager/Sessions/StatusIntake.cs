@@ -8,18 +8,16 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>
-/// Stores the agents' task status reports, like SwarmKit's dispatcher. The first report is written at once. Those that
-/// arrive during or soon after a write form one batch, so a busier cluster gets larger batches at about the same cost.
-/// </summary>
+/// <summary>Stores the agents' task status reports, like SwarmKit's dispatcher. The first report is written at once.
+/// Those that arrive during or soon after a write form one batch, so a busier cluster gets larger batches at about the
+/// same cost.</summary>
 internal sealed partial class StatusIntake(DispatchingContext context, ILogger logger)
 {
     /// <summary>When this many reports are queued, sessions stop reading, which blocks the agents.</summary>
     private const int QueueLimit = 1024;
 
-    /// <summary>The maximum updates per batch, and per log entry.</summary>
-    private const int BatchLimit = 4096;
-    private const int TransactionLimit = 1024;
+    private const int MaxUpdatesPerBatch = 4096;
+    private const int MaxUpdatesPerLogEntry = 1024;
 
     /// <summary>The minimum interval between batches. Users do not notice this delay.</summary>
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(25);
@@ -134,7 +132,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     {
         var batch = new List<QueuedReport>();
         var updates = 0;
-        while (updates < BatchLimit && _queue.Reader.TryRead(out var item))
+        while (updates < MaxUpdatesPerBatch && _queue.Reader.TryRead(out var item))
         {
             batch.Add(item);
             updates += item.Report.Updates.Length;
@@ -147,14 +145,14 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         var reports = from item in batch
                       from update in item.Report.Updates
                       select new ReportedStatus(item.Session.Node, update);
-        foreach (var part in reports.Chunk(TransactionLimit))
+        foreach (var part in reports.Chunk(MaxUpdatesPerLogEntry))
             await WriteAsync([.. part], ct);
     }
 
     /// <summary>Retries until all are stored. Halves a log entry that is too large, down to a single change.</summary>
     private async Task WriteAsync(List<ReportedStatus> reports, CancellationToken ct)
     {
-        var (limit, failures) = (TransactionLimit, 0);
+        var (limit, failures) = (MaxUpdatesPerLogEntry, 0);
         while (true)
         {
             var state = context.Store.Current;
@@ -230,7 +228,8 @@ internal static class StatusDecision
             if (task is null || task.NodeId != report.Node)
                 continue;
             var status = LeaderMinReady.Apply(state, task, Sanitize(report.Update.Status, state.Format), now);
-            // A task that ends before its min-ready period is confirmed fails the update, even if reported late.
+            // A task that ends before its node confirms the min-ready period must fail the update, even if the report
+            // is late. Setting WithFallback keeps AwaitsMinReady true in the terminal status, which records that.
             if (task.Status.AwaitsMinReady && status.State.IsTerminal())
                 status = status with { StoredMinReady = MinReadyKind.WithFallback };
             if (Supersedes(task.Status, status))
@@ -263,7 +262,7 @@ internal static class StatusDecision
     private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
-    /// <summary>Truncates long values, and clears the fields that the cluster's storage format version lacks.</summary>
+    /// <summary>Truncates long values, and clears each field that is newer than the cluster's format version.</summary>
     private static TaskStatus Sanitize(TaskStatus status, int format) => status with
     {
         Notice = format < Formats.Images ? "" : Sanitize(status.Notice),

@@ -6,10 +6,9 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>
-/// Sends the logs of this node's tasks to one plugin: a reader per container, one bounded queue, and one request at a
-/// time. It only reads the agent's records, so the agent never waits for it.
-/// </summary>
+/// <summary>Sends the logs of this node's tasks to one plugin: a reader per container, one bounded queue, and one
+/// request at a time. A checkpoint file stores how far the plugin has accepted each log. The sink only reads the
+/// agent's records, so the agent never waits for it.</summary>
 internal sealed class LogSink(
     SinkCaller sink, SinkProgress checkpoints, IContainerRuntime runtime, Func<ImmutableArray<TaskRecord>> tasks,
     TimeProvider clock)
@@ -18,8 +17,7 @@ internal sealed class LogSink(
 
     public static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Counts lines, each of up to 64 KiB.</summary>
-    private const int QueueLength = 256;
+    private const int MaxQueuedLines = 256; // each of up to 64 KiB
 
     /// <summary>A node with many tasks must not flood its runtime with requests.</summary>
     private const int MaxStartsPerScan = 25;
@@ -29,7 +27,7 @@ internal sealed class LogSink(
     private static readonly TimeSpan Linger = TimeSpan.FromMilliseconds(200);
     private static readonly Backoff Retries = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10));
 
-    private readonly Channel<SinkEntry> _queue = Channel.CreateBounded<SinkEntry>(QueueLength);
+    private readonly Channel<SinkEntry> _queue = Channel.CreateBounded<SinkEntry>(MaxQueuedLines);
     private readonly Dictionary<string, ReaderRun> _runs = new(StringComparer.Ordinal);
 
     public string Hostname { get; init; } = "";
@@ -53,7 +51,7 @@ internal sealed class LogSink(
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         foreach (var saved in checkpoints.Load())
-            Add(saved);
+            AddReader(saved);
         var sending = SendAsync(stop.Token);
         try
         {
@@ -78,33 +76,33 @@ internal sealed class LogSink(
     private async Task ScanAsync(CancellationToken ct)
     {
         var states = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (var (container, state) in tasks().SelectMany(SinkCursor.Of))
+        foreach (var (cursor, state) in tasks().SelectMany(SinkCursor.Of))
         {
-            states[container.Id] = state;
-            if (_runs.ContainsKey(container.Id))
+            states[cursor.Id] = state;
+            if (_runs.ContainsKey(cursor.Id))
                 continue;
-            Add(container);
-            checkpoints.Put(container);
+            AddReader(cursor);
+            checkpoints.Put(cursor);
         }
         var starts = 0;
         foreach (var (id, run) in _runs.Where(pair => pair.Value.Work.IsCompleted).ToArray())
         {
             await run.Work;
             // A finished reader restarts when its container's state changes, or on every scan once its task is gone.
-            var state = states.GetValueOrDefault(id);
-            if (run.Reader.IsRemoved && state is null)
+            var isTaskGone = !states.TryGetValue(id, out var state);
+            if (run.Reader.IsRemoved && isTaskGone)
             {
                 // Through the queue, so that it follows the container's last lines.
                 if (_queue.Writer.TryWrite(new SinkEntry(run.Reader.Container, null) { IsContainerRemoved = true }))
                     _runs.Remove(id);
             }
-            else if ((state is null || state != run.ContainerState) && starts++ < MaxStartsPerScan)
-                _runs[id] = run with { ContainerState = state, Work = run.Reader.RunAsync(ct) };
+            else if ((isTaskGone || state != run.StateAtStart) && starts++ < MaxStartsPerScan)
+                _runs[id] = run with { StateAtStart = state, Work = run.Reader.RunAsync(ct) };
         }
     }
 
-    private void Add(SinkCursor container) => _runs[container.Id] =
-        new ReaderRun(new SinkReader(container, runtime, checkpoints, _queue.Writer, clock), null, Task.CompletedTask);
+    private void AddReader(SinkCursor cursor) => _runs[cursor.Id] =
+        new ReaderRun(new SinkReader(cursor, runtime, checkpoints, _queue.Writer, clock), null, Task.CompletedTask);
 
     private async Task SendAsync(CancellationToken ct)
     {
@@ -121,7 +119,7 @@ internal sealed class LogSink(
                 if (entry.IsContainerRemoved)
                     checkpoints.Remove(entry.Container);
                 else
-                    checkpoints.Put(entry.Container);
+                    checkpoints.Put(entry.Container); // the container's log cursor after this entry
         }
     }
 
@@ -142,6 +140,6 @@ internal sealed class LogSink(
         return batch;
     }
 
-    /// <param name="ContainerState">when the work began; a change may mean new log lines</param>
-    private sealed record ReaderRun(SinkReader Reader, string? ContainerState, Task Work);
+    /// <param name="StateAtStart">the container's state when the reader last started; null if unknown</param>
+    private sealed record ReaderRun(SinkReader Reader, string? StateAtStart, Task Work);
 }

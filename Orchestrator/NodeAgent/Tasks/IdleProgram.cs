@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The idle main process of an <c>exec --new</c> task, whose image may lack <c>sleep</c>.</summary>
+/// <summary>Keeps an <c>exec --new</c> task idle with a pause program, as its image may lack <c>sleep</c>.</summary>
 internal static class IdleProgram
 {
     private const string ProgramPath = "/.swarmnet-idle";
@@ -20,9 +20,10 @@ internal static class IdleProgram
             return (container with { Command = ["/bin/sleep"], Args = ["infinity"] }, mounted);
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
-        var folder = files.PrepareProgram(task, ProgramPath, program);
-        var allFiles = mounted ?? folder with { Configs = [] };
-        allFiles = allFiles with { Uploads = [.. mounted?.Uploads ?? [], .. folder.Files] };
-        return (container with { Command = [ProgramPath], Args = [] }, allFiles.DetectNoExec());
+        var programFolder = files.PrepareProgram(task, ProgramPath, program);
+        // The program is stored as a config. It is mounted as an upload instead, and must not be listed twice.
+        var folder = mounted ?? programFolder with { Configs = [] };
+        folder = folder with { Uploads = [.. mounted?.Uploads ?? [], .. programFolder.Files] };
+        return (container with { Command = [ProgramPath], Args = [] }, folder.DetectNoExec()); // detects a noexec mount
     }
 }

@@ -6,18 +6,15 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>One member's persistent storage: hard state, log, snapshots and keys. The calls block.</summary>
-/// <remarks>
-/// Single-threaded, except that a second thread may call <see cref="WriteSnapshot"/> and a third
+/// <remarks>Single-threaded, except that a second thread may call <see cref="WriteSnapshot"/> and a third
 /// <see cref="ReadChunk"/> concurrently. After an exception from any call except <see cref="ReadChunk"/>, nothing may
-/// be acknowledged any more, and the process must exit.
-/// </remarks>
+/// be acknowledged any more, and the process must exit.</remarks>
 public sealed class RaftStorage(StorageContext context) : IDisposable
 {
     private readonly SnapshotReads _reads = new(context.Env);
     private ReceivedSnapshot? _received = context.Received;
     private bool _failed; // set during each write, so that it stays set if the write throws
 
-    /// <summary>The member's identity and its last saved hard state.</summary>
     public StoredMember Member { get; private set; } = context.Member;
 
     /// <summary>The index of the oldest entry on disk; <see cref="LastIndex"/> + 1 if the log is empty.</summary>
@@ -50,20 +47,18 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
         new StorageOpener(options, disk, random).Run(logger);
 
     /// <summary>Creates a directory whose log starts after the snapshot, for a restore or a new group.</summary>
-    /// <param name="options">the directory must be missing or empty; <see cref="RaftStorageOptions.InitialMember"/> gives the
-    /// member's identity</param>
     /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
     internal static void Create(
         RaftStorageOptions options, StoredSnapshot snapshot, ILogDisk disk, Action<Span<byte>> random) =>
         new StorageOpener(options, disk, random).Create(snapshot);
 
-    /// <summary>Persists a batch of snapshot data, hard state and log entries. Returns once it is durable.</summary>
+    /// <summary>Durably stores a batch of snapshot data, hard state and log entries, like etcd's Ready.</summary>
     /// <returns>the installed snapshot, if any, from which the state machine must be restored</returns>
-    /// <exception cref="LogException">no part of the flush may be acknowledged, now or later</exception>
+    /// <exception cref="LogException">no part of the batch may be acknowledged, now or later</exception>
     internal StoredSnapshot? Save(Flush flush)
     {
         BeginWrite();
-        var installed = flush.Chunk is { } chunk ? Receive(chunk, flush.Installs) : null;
+        var installed = flush.Chunk is { } chunk ? Receive(chunk, isLast: flush.Installs) : null;
         if (flush.HardState is { } hardState)
             SaveHardState(hardState);
         if (!flush.Entries.IsEmpty)
@@ -73,8 +68,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     }
 
     /// <summary>Returns when the snapshot is durable. The newest two are kept; an older one is not written.</summary>
-    /// <param name="content">the <see cref="SnapshotContent"/> of that position</param>
-    /// <returns>the last index that recovery no longer needs, for <see cref="RemoveThrough"/></returns>
+    /// <returns>the last index that recovery no longer needs, for compaction by <see cref="RemoveThrough"/></returns>
     internal ulong WriteSnapshot(LogPosition position, StreamedContent content)
     {
         context.Snapshots.Write(position, content);
@@ -82,15 +76,14 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
     }
 
     /// <summary>Reads a snapshot chunk to send to a peer; null if the snapshot no longer exists.</summary>
-    /// <param name="max">the maximum chunk size in bytes</param>
     /// <exception cref="LogException">the snapshot is unreadable; the storage remains usable</exception>
-    internal ChunkData? ReadChunk(LogPosition position, long offset, int max) =>
-        _reads.Read(position, offset, max);
+    internal ChunkData? ReadChunk(LogPosition position, long offset, int maxBytes) =>
+        _reads.Read(position, offset, maxBytes);
 
     /// <summary>How many bytes of an incoming snapshot are on disk, including those from before a restart.</summary>
     public long ReceivedSoFar(LogPosition position) => _received?.Position == position ? _received.Length : 0;
 
-    /// <summary>Deletes segments with no entry above the index, unless recovery may need them.</summary>
+    /// <summary>Compacts the log: deletes segments with no entry above the index, unless recovery needs them.</summary>
     public void RemoveThrough(ulong index)
     {
         BeginWrite();
@@ -107,15 +100,11 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
         _failed = false;
     }
 
-    /// <summary>
-    /// Converts the directory to a new member of a new group, whose snapshot has this state at the last index plus
-    /// one. Only <see cref="Dispose"/> may follow. The next <see cref="Open"/> finds either the old or the new group.
-    /// </summary>
-    /// <remarks>
-    /// Replacing the hard state file is the commit point: until then, the new snapshot is ignored. The next open
-    /// deletes the other group's files.
-    /// </remarks>
-    /// <param name="member">its membership has a new incarnation, which distinguishes the two groups' files</param>
+    /// <summary>Implements force-new-cluster: starts a new group from a snapshot of the state at the last index plus
+    /// one. Only <see cref="Dispose"/> may follow.</summary>
+    /// <remarks>Replacing the hard state file is the commit point: until then, the new snapshot is ignored. The next
+    /// <see cref="Open"/> finds either the old or the new group, and deletes the other group's files.</remarks>
+    /// <param name="member">has a new incarnation (Raft cluster ID), which tells the two groups' files apart</param>
     /// <param name="state">writes the state after all log entries, plus one further entry, were applied</param>
     public void ForceNewGroup(NewMember member, Action<IBufferWriter<byte>> state)
     {
@@ -180,6 +169,7 @@ public sealed class RaftStorage(StorageContext context) : IDisposable
 
     private void Append(ImmutableArray<LogEntry> entries)
     {
+        // Entries that a snapshot covers are committed, so they must never be truncated.
         Invariant.Require(entries[0].Index > context.Snapshots.Newest, "what a snapshot stands for is never cut");
         context.Log.Append(entries);
     }

@@ -45,7 +45,7 @@ internal static class SnapshotLists
         Invocation cli, string volume, CancellationToken ct)
     {
         var policy = volume.Length > 0 ? await VolumeBackupCommand.FindAsync(cli, volume, ct) : null;
-        if (policy is { Members: "one" }) // the policy dumps only one replica, under the template's name
+        if (policy is { Members: "one" }) // dumps one member (replica) of a database, under the template's name
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
         if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);

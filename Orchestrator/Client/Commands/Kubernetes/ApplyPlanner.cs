@@ -7,36 +7,38 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored
-/// Kubernetes objects into a stack twice: as they are before the command, and as they are after it. Pure.</summary>
-/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full. Any other object is
-/// updated only by the difference between the two translations. An origin is the <c>Kind/name</c> of the Kubernetes
-/// object from which a service, secret or config was translated. Secrets and configs are both called files.</remarks>
+/// Kubernetes objects into the stack "applied" twice: as they are before the command, and after it. Pure.</summary>
+/// <remarks>A target is an object that the command applies or deletes. Targets are sent in full. Any other object gets
+/// a three-way merge: the difference between the two translations is applied to its live spec.
+/// An origin is the <c>Kind/name</c> of the object from which a service, secret or config was translated.
+/// Secrets and configs are both called files. <c>ServiceNames</c> and <c>Names</c> are Kubernetes Services.</remarks>
 internal sealed class ApplyPlanner
 {
-    private readonly StackState _state;
+    private readonly StackState _live;
     private readonly AppliedPlan _before;
     private readonly AppliedPlan _after;
     private readonly HashSet<string> _targets;
     private readonly IReadOnlyCollection<string> _deletedOrigins;
-    private readonly Func<Manifest?, AppliedPlan> _translateWithout;
+    private readonly Func<Manifest?, AppliedPlan> _translateAfterWithout;
 
     /// <exception cref="ComposeException">an object is invalid, or needs an object that is being deleted</exception>
     public ApplyPlanner(
         string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deletedOrigins)
     {
-        (_state, _deletedOrigins) = (state, deletedOrigins);
+        (_live, _deletedOrigins) = (state, deletedOrigins);
         _targets = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deletedOrigins];
-        var stored = StoredObject.In(state);
-        var existing = ExistingObjects.In(ns, state, StackNames.Applied);
-        _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
+        var stored = StoredObject.In(state); // the manifests of earlier commands
+        var external = ExistingObjects.In(ns, state, StackNames.Applied); // usable objects from outside this stack
+        _before = AppliedPlan.Of(ns, stored, incoming: [], maySkip: _ => true, external, state.Gateway);
         // A stored workload is orphaned if another command has removed its service. It must not be created again.
         Orphaned = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
         var kept = stored.Where(obj => !_targets.Contains(obj.Origin) && !Orphaned.Contains(obj.Origin));
-        _translateWithout = omitted => AppliedPlan.Of(
-            ns, kept, [.. given.Where(obj => obj != omitted)], _before.Invalid.ContainsKey, existing,
-            state.Gateway);
-        _after = _translateWithout(null);
+        // An object that was already invalid is skipped. An object that this command makes invalid is an error.
+        _translateAfterWithout = omitted => AppliedPlan.Of(
+            ns, kept, incoming: [.. given.Where(obj => obj != omitted)], maySkip: _before.Invalid.ContainsKey,
+            external, state.Gateway);
+        _after = _translateAfterWithout(null);
         Plan = PlanToSend();
     }
 
@@ -80,12 +82,12 @@ internal sealed class ApplyPlanner
         .Where(pair => !Plan.Services.IsEmpty && KubeName.OfOrigin(pair.Key)?.Kind.Name == "NetworkPolicy")
         .Select(pair => $"{pair.Key}: {pair.Value.Text}").Order(StringComparer.Ordinal);
 
-    /// <summary>Whether a PersistentVolumeClaim of this namespace depends on the PersistentVolume.</summary>
+    /// <summary>Whether a PVC uses the PersistentVolume: without it, translation fails or mounts change.</summary>
     public bool Uses(Manifest volume)
     {
         try
         {
-            return !Sources(_translateWithout(volume)).SequenceEqual(Sources(_after));
+            return !Sources(_translateAfterWithout(volume)).SequenceEqual(Sources(_after));
         }
         catch (ComposeException)
         {
@@ -103,10 +105,10 @@ internal sealed class ApplyPlanner
         // Pruning removes everything that the new translation lacks. Keep only the removals that this command causes.
         return changes with
         {
-            Removed = changes.Removed.RemoveAll(service => !IsTarget(service.Spec.Labels)
-                && _before.Stack.Services.All(old => old.Spec.Name != service.Spec.Name)),
-            RemovedNames = changes.RemovedNames.RemoveAll(name => !IsTarget(name.Spec.Labels)
-                && _before.Stack.ServiceNames.All(old => old.Spec.Name != name.Spec.Name)),
+            Removed = changes.Removed.RemoveAll(
+                service => !IsTarget(service.Spec.Labels) && ServiceBefore(service.Spec.Name) is null),
+            RemovedNames = changes.RemovedNames.RemoveAll(
+                service => !IsTarget(service.Spec.Labels) && KubeServiceBefore(service.Spec.Name) is null),
             RemovedBackups = changes.RemovedBackups.RemoveAll(policy =>
                 !_before.Stack.Backups.Any(old => old.Policy.Volume == policy.Volume && _targets.Contains(old.Origin))),
             RemovedSecrets = FilesToRemove(changes.RemovedSecrets, state.Secrets),
@@ -129,27 +131,26 @@ internal sealed class ApplyPlanner
 
     private StackPlan PlanToSend()
     {
-        ImmutableArray<PlannedService> services = [.. _after.Stack.Services.Select(ToSend).OfType<PlannedService>()];
-        var names = _after.Stack.ServiceNames.RemoveAll(name => !ShouldSend(name.Spec));
+        var services = _after.Stack.Services.Select(ToSendOrNull).OfType<PlannedService>().ToImmutableArray();
+        var kubeServices = _after.Stack.ServiceNames.RemoveAll(service => !ShouldSend(service.Spec));
         return _after.Stack with
         {
             Services = services,
-            ServiceNames = names,
+            ServiceNames = kubeServices,
             Backups = _after.Stack.Backups.RemoveAll(backup => !_targets.Contains(backup.Origin)),
-            Networks = services.IsEmpty && names.IsEmpty ? [] : _after.Stack.Networks,
+            Networks = services.IsEmpty && kubeServices.IsEmpty ? [] : _after.Stack.Networks,
             Secrets = FilesToSend(
                 _after.Stack.Secrets, services, spec => spec.SecretNames(), SpecContainers.UsesSecret),
-            Configs = FilesToSend(
+            Configs = FilesToSend( // a config is also in use as the gateway's error or maintenance page
                 _after.Stack.Configs, services, spec => spec.ConfigNames(), SpecContainers.UsesGatewayPage),
         };
     }
 
-    /// <returns>null to skip the service</returns>
-    private PlannedService? ToSend(PlannedService service)
+    private PlannedService? ToSendOrNull(PlannedService service)
     {
         if (IsTarget(service.Spec.Labels))
             return service;
-        var before = _before.Stack.Services.FirstOrDefault(old => old.Spec.Name == service.Spec.Name);
+        var before = ServiceBefore(service.Spec.Name);
         // Never create a service from a stored object alone: a user with fewer permissions may have written it.
         return before is not null && LiveService(service.Spec.Name) is { } live ? Merge(service, before, live) : null;
     }
@@ -159,6 +160,7 @@ internal sealed class ApplyPlanner
     {
         // A job keeps its template, because a new one would run it again.
         var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
+        // A mode without a replica count makes the diff keep the live count, but raise it to the autoscaler's minimum.
         var raisesMinReplicas = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
         // If the command applies the autoscaler, compare it with the live service instead of the stored autoscaler.
@@ -177,22 +179,19 @@ internal sealed class ApplyPlanner
         spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
         && _targets.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
 
-    private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec)
+    private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec) => spec with
     {
-        return spec with
-        {
-            Labels = spec.Labels!.Where(label => !IsAutoscaleLabel(label.Key))
-                .Concat(source.Labels!.Where(label => IsAutoscaleLabel(label.Key))).ToDictionary(),
-        };
+        Labels = spec.Labels!.Where(label => !IsAutoscaleLabel(label.Key))
+            .Concat(source.Labels!.Where(label => IsAutoscaleLabel(label.Key))).ToDictionary(),
+    };
 
-        static bool IsAutoscaleLabel(string label) => label == ManifestLabels.Autoscaler
-            || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
-    }
+    private static bool IsAutoscaleLabel(string label) => label == ManifestLabels.Autoscaler
+        || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
 
     /// <summary>A Kubernetes Service is sent if it is a target, is new, or has changed and still exists.</summary>
-    private bool ShouldSend(ServiceNameSpecDto name) => IsTarget(name.Labels)
-        || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
-        || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
+    private bool ShouldSend(ServiceNameSpecDto spec) => IsTarget(spec.Labels)
+        || KubeServiceBefore(spec.Name) is not { } before
+        || (!ServiceNameRules.AreSame(before, spec) && _live.Names.Any(live => live.Spec.Name == spec.Name));
 
     /// <summary>Files of targets are sent in full. Other files that the services use are only referenced.</summary>
     private ImmutableArray<PlannedFile> FilesToSend(
@@ -218,6 +217,12 @@ internal sealed class ApplyPlanner
     private bool IsTarget(IReadOnlyDictionary<string, string>? labels) =>
         StackNames.OriginOf(labels) is { } origin && _targets.Contains(origin);
 
-    private ServiceDto? LiveService(string? name) => _state.Services
+    private PlannedService? ServiceBefore(string? name) =>
+        _before.Stack.Services.FirstOrDefault(service => service.Spec.Name == name);
+
+    private ServiceNameSpecDto? KubeServiceBefore(string? name) =>
+        _before.Stack.ServiceNames.FirstOrDefault(service => service.Spec.Name == name)?.Spec;
+
+    private ServiceDto? LiveService(string? name) => _live.Services
         .FirstOrDefault(service => service.Spec.Name == name && StackNames.Of(service) == StackNames.Applied);
 }

@@ -4,7 +4,6 @@ namespace Orchestrator.Client.Commands.Secrets;
 
 internal static class SecretOrConfigHistory
 {
-    /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind) => new(
         $"{kind.Name} history", $"Show the stored versions of a {kind.Name} and the services that use each.",
         (cli, ct) => ListOutput.TableOrJsonAsync(
@@ -25,13 +24,13 @@ internal static class SecretOrConfigHistory
     private static void Write(Invocation cli, IReadOnlyList<FileVersionDto> versions)
     {
         var table = new TextTable();
-        table.Add("VERSION", "MADE", "RUNNING", "SERVICES");
+        table.Add("VERSION", "MADE", "RUNNING", "SERVICES"); // MADE is the creation time
         foreach (var version in versions)
             table.Add(
                 Numbers.Text(version.Number) + (version.Current ? " *" : ""),
                 Ages.Ago(version.CreatedAt, cli.Now),
                 Numbers.Text((ulong)version.Running),
-                string.Join(", ", version.Services.Select(
+                string.Join(", ", version.Services.Select( // a service that does not follow is pinned to this version
                     service => service.Name + (service.Follow == false ? " (stays)" : ""))));
         table.WriteTo(cli.Out);
     }

@@ -4,27 +4,29 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Checks that the daemon supports pods and newer options, whose fields older versions ignore.</summary>
+/// <summary>Checks that the daemon supports pods and newer options, whose fields older versions silently ignore. Each
+/// such feature requires a minimum format, which is the version of the cluster's state (<c>Formats</c>).</summary>
 internal static class PodClient
 {
-    /// <summary>Checks only the spec's newest feature. Sends no request if the spec uses no such feature.</summary>
-    public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
-        (NewestOptionOf(spec), PodFeatureOf(spec.TaskTemplate)) switch
-        {
-            // A pod feature is named in the error, unless an option needs an even newer version.
-            (null or { RequiredFormat: Formats.Pods }, { } feature) => api.RequirePodsAsync(feature, ct),
-            ({ } option, _) => api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct),
-            _ => Task.CompletedTask,
-        };
+    /// <summary>Checks the spec's newest pod feature or service option. Sends no request if it has neither.</summary>
+    public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct)
+    {
+        var (option, podFeature) = (NewestOptionOf(spec), PodFeatureOf(spec.TaskTemplate));
+        var hasOptionNewerThanPods = option is { RequiredFormat: > Formats.Pods };
+        if (podFeature is not null && !hasOptionNewerThanPods)
+            return api.RequirePodsAsync(podFeature, ct);
+        return option is null ? Task.CompletedTask : api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct);
+    }
 
     public static Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct) =>
         api.RequireFormatAsync(Formats.Pods, feature, ct);
 
-    /// <param name="format">the cluster's format version that introduced the feature; at least Formats.Pods</param>
+    /// <param name="format">the format that introduced the feature; at least Formats.Pods</param>
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
         var features = await api.GetFeaturesAsync(ct);
-        if (Math.Max(features.Format, features.Pods ? Formats.Pods : 0) < format)
+        var impliedFormat = features.Pods ? Formats.Pods : 0; // older daemons report only the Pods flag, and format 0
+        if (Math.Max(features.Format, impliedFormat) < format)
             throw new CliException(
                 ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
     }

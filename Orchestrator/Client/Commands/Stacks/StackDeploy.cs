@@ -9,7 +9,7 @@ internal static class StackDeploy
     public const string UpToDate = "The stack is up to date.";
 
     private const string Prune = "--prune";
-    private const string DryRunFlag = "--dry-run";
+    private const string DryRun = "--dry-run";
 
     public static CliCommand Build() => new(
         "stack deploy", "Deploy or update a stack from Compose files or Kubernetes manifests, and wait until it "
@@ -28,7 +28,7 @@ internal static class StackDeploy
             .. StackImages.Flags(),
             .. ConvergenceOptions.Flags(),
             Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
-            Flag.Switch(DryRunFlag, "Show the changes without applying them; exit code 7 if there are changes"),
+            Flag.Switch(DryRun, "Show the changes without applying them; exit code 7 if there are changes"),
         ],
     };
 
@@ -50,44 +50,45 @@ internal static class StackDeploy
         + "and configs");
 
     private static Task<int> DiffAsync(Invocation cli, CancellationToken ct) =>
-        RunAsync(cli, isPreview: true, builds: false, ct);
+        RunAsync(cli, isDryRun: true, builds: false, ct);
 
     private static Task<int> DeployAsync(Invocation cli, CancellationToken ct)
     {
         var builds = cli.IsOn(StackBuild.FlagName);
-        if (builds && cli.IsOn(DryRunFlag))
-            throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {DryRunFlag}");
-        return RunAsync(cli, cli.IsOn(DryRunFlag), builds, ct);
+        if (builds && cli.IsOn(DryRun))
+            throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {DryRun}");
+        return RunAsync(cli, cli.IsOn(DryRun), builds, ct);
     }
 
-    private static async Task<int> RunAsync(Invocation cli, bool isPreview, bool builds, CancellationToken ct)
+    private static async Task<int> RunAsync(Invocation cli, bool isDryRun, bool builds, CancellationToken ct)
     {
-        var timeout = isPreview ? null : ConvergenceOptions.Timeout(cli);
+        var timeout = isDryRun ? null : ConvergenceOptions.Timeout(cli);
         var files = ComposeFiles.Of(cli);
         var retrier = new DeployRetrier(cli, timeout);
         if (!ManifestFiles.AreManifests(files))
-            return await RunComposeAsync(cli, files, retrier, isPreview, builds, ct);
+            return await RunComposeAsync(cli, files, retrier, isDryRun, builds, ct);
         if (builds)
             throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
         var stack = new ManifestStack(cli, files, cli.IsOn(Prune));
-        return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(retrier, ct);
+        return isDryRun ? await stack.DiffAsync(ct) : await stack.DeployAsync(retrier, ct);
     }
 
     private static async Task<int> RunComposeAsync(
-        Invocation cli, InputFiles files, DeployRetrier retrier, bool isPreview, bool builds, CancellationToken ct)
+        Invocation cli, InputFiles files, DeployRetrier retrier, bool isDryRun, bool builds, CancellationToken ct)
     {
         using var images = new StackBuild(cli, builds);
-        var (preview, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
-        var changes = preview.Changes;
-        if (isPreview)
+        var (namespaceDeploy, deployment) = await DeployRetrier.WithFreshPlanAsync(PlanAndSendAsync);
+        var changes = namespaceDeploy.Changes;
+        if (isDryRun)
         {
             StackDiff.Write(cli.Out, changes);
             return changes.IsEmpty ? ExitCode.Ok : ExitCode.Changes;
         }
+        // Even an unchanged service is applied to resume its paused update, or to send registry credentials.
         if (changes.IsEmpty && !changes.Services.Any(change => change.NeedsApply))
             cli.Error.WriteLine(UpToDate);
         await cli.Out.FlushAsync(ct);
-        var revision = deployment.RevisionIn(preview);
+        var revision = deployment.RevisionIn(namespaceDeploy);
         var (exitCode, isComplete) = await WaitAsync(cli, changes, revision, retrier.TimeLeft, ct);
         if (isComplete)
             await deployment.FinishAsync(ct);
@@ -98,20 +99,19 @@ internal static class StackDeploy
         {
             var plan = await ComposeFiles.PlanAsync(cli, files, StackNames.Check(cli.Arguments[0]), builds, ct);
             await images.PrepareAsync(plan, ct);
-            var baseIndex = isPreview ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
-            var diff = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), ct);
-            var attempt = new StackDeployment([diff], cli.Out) { BaseIndex = baseIndex, BuiltImages = images.Names };
-            await attempt.ValidateAsync(isPreview, ct);
-            if (isPreview)
-                return (diff, attempt);
+            var baseIndex = isDryRun ? null : await cli.Api.GetDeploymentBaseIndexAsync(ct);
+            var planned = await StackPreview.CreateAsync(cli, plan, cli.IsOn(Prune), ct);
+            var attempt = new StackDeployment([planned], cli.Out) { BaseIndex = baseIndex, BuiltImages = images.Names };
+            await attempt.ValidateAsync(isDryRun, ct);
+            if (isDryRun)
+                return (planned, attempt);
             await images.PushAsync(ct);
-            DeletedMounts.Warn(cli, diff.Changes);
+            DeletedMounts.Warn(cli, planned.Changes);
             await attempt.SendAsync(retrier, waits: !cli.IsOn("--detach"), ct);
-            return (diff, attempt);
+            return (planned, attempt);
         }
     }
 
-    /// <param name="revision">see <see cref="StackWatcher.Revision"/></param>
     /// <returns>the exit code, and whether the deployment has succeeded: false while canaries await promotion</returns>
     public static async Task<(int ExitCode, bool IsComplete)> WaitAsync(
         Invocation cli, StackChanges changes, ulong? revision, TimeSpan? timeout, CancellationToken ct)
@@ -121,11 +121,11 @@ internal static class StackDeploy
         {
             IsDeployment = true, Revision = revision,
         };
+        var unchanged = changes.Services.Where(change => !change.NeedsApply).Select(change => change.Name);
         var exitCode = cli.IsOn("--detach")
             ? ExitCode.Ok
             : await watcher.WatchAsync(
-                changes.Services.Select(change => change.Name),
-                changes.Services.Where(change => !change.NeedsApply).Select(change => change.Name).ToHashSet(StringComparer.Ordinal),
+                changes.Services.Select(change => change.Name), unchanged.ToHashSet(StringComparer.Ordinal),
                 cli.IsOn("--quiet") ? null : ProgressPrinter.For(cli.Context), timeout, ct);
         if (exitCode == ExitCode.Ok && !cli.IsOn("--detach"))
             await StackPaths.VerifyUploadsAsync(cli, changes, ct);

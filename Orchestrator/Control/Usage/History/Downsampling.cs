@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Usage.History;
 public static class Downsampling
 {
     /// <summary>A k-way merge by series key. The usage of a service or node has an even key, and the following odd key
-    /// holds a service's deployment and scaling events. A series that has no usage sample in the newest bucket is
-    /// dropped together with its events, so that removed services do not accumulate.</summary>
+    /// holds a service's chart annotations (deployments and scaling). A series without usage in the newest bucket is
+    /// dropped together with its annotations, so that removed services do not accumulate.</summary>
     /// <param name="buckets">the samples of each bucket, sorted by key; the oldest bucket comes first</param>
     /// <param name="merged">receives the merged samples, sorted by key</param>
     public static void Merge(ReadOnlySpan<List<HistoryRow>> buckets, List<HistoryRow> merged)
@@ -20,8 +20,8 @@ public static class Downsampling
         foreach (var newest in buckets[^1])
         {
             if (newest.Key == HistoryRow.AnnotationKeyOf(newest.Key))
-                continue; // an event sample is merged after the usage sample of its service, in the loop below
-            for (var key = newest.Key; key - newest.Key <= 1; key++) // the usage key, then the event key
+                continue; // an annotation (odd key): the loop below merges it right after the usage of its service
+            for (var key = newest.Key; key - newest.Key <= 1; key++) // the usage key, then the annotation key
             {
                 var count = 0;
                 for (var i = 0; i < buckets.Length; i++)

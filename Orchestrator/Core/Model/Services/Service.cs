@@ -43,10 +43,10 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>Tasks, such as a migration, that ran when the stack was deployed. The update waits for them.</summary>
     [Key(13)] public ImmutableArray<TaskId> AwaitedTasks { get; init; } = [];
 
-    /// <summary>The names of the routes that another service serves until this one is ready.</summary>
+    /// <summary>Names of the HTTP routes that this service takes over from another one once it is ready.</summary>
     [Key(14)] public ImmutableArray<string> PendingRoutes { get; init; } = [];
 
-    /// <summary>Null unless the service still serves another one's <see cref="PendingRoutes"/>.</summary>
+    /// <summary>HTTP routes that this service serves only until their new owner is ready; null if none.</summary>
     [Key(15)] public FormerRoutes? FormerRoutes { get; init; }
 
     /// <summary>The routes whose maintenance page was turned on manually; "" means the whole service.</summary>
@@ -76,7 +76,7 @@ public sealed record ServiceRevision : IStoreObject
     /// <summary>A user's name, or <c>hook ID</c> for a deploy webhook. Empty in a cluster without users.</summary>
     [Key(4)] public string Author { get; init; } = "";
 
-    /// <summary>Some nodes that have the service's images. Added when the service is scaled to zero.</summary>
+    /// <summary>Some nodes that ran the service until it was scaled to zero. They still have its images.</summary>
     [Key(5)] public ImmutableArray<NodeId> FormerNodes { get; init; } = [];
 
     /// <summary>Only on the last revision of a removed service, while its tasks wait for their dependents.</summary>
@@ -103,10 +103,8 @@ public sealed record UpdateStatus
 
     [Key(3)] public string Message { get; init; } = "";
 
-    /// <summary>
-    /// The <see cref="Service.TemplateRevision"/> before the update. It is known to work, so a failed update rolls back
-    /// to it. Null under a leader of version 0.1.
-    /// </summary>
+    /// <summary>The <see cref="Service.TemplateRevision"/> before the update. It is known to work, so a failed update
+    /// rolls back to it. Null under a leader of version 0.1.</summary>
     [Key(4)] public ulong? From { get; init; }
 
     /// <summary>The number of outdated slots at the start: the denominator of the failure ratio.</summary>
@@ -118,10 +116,10 @@ public sealed record UpdateStatus
     /// <summary>The update is paused because new tasks failed.</summary>
     [Key(7)] public bool HasFailed { get; init; }
 
-    /// <summary>Not stored while version 0.4 or earlier must read the status. Read <see cref="Reason"/>.</summary>
+    /// <summary>None while a manager may run version 0.4 or earlier, so use <see cref="Reason"/> instead.</summary>
     [Key(8)] public UpdateReason StoredReason { get; init; }
 
-    /// <summary>Why the canary analysis waits, without the message's counts. Only used to detect a change.</summary>
+    /// <summary>What the canary analysis waits for. Unlike the message, it changes only if the cause changes.</summary>
     [Key(9)] public string StoredWait { get; init; } = "";
 
     public UpdateReason Reason => StoredReason == UpdateReason.None ? LegacyMessages.ReasonOf(this) : StoredReason;

@@ -9,6 +9,8 @@ using Orchestrator.Manager.Api.Scheduling;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
+/// <summary>Implements <c>docker swarm update</c>. <c>ClusterFormat.Require</c> is a feature gate: it rejects a setting
+/// unless all managers support the given version of the state format.</summary>
 internal static class ClusterWrites
 {
     /// <returns>whether the unlock key has changed</returns>
@@ -34,7 +36,7 @@ internal static class ClusterWrites
         if (next.Spec.ForceRotate != cluster.Spec.ForceRotate || CaWrites.IsSupplied(spec.CaConfig))
             next = CaWrites.Begin(next, spec.CaConfig, manager);
         next = WithUnlockKey(next, rotation.UnlockKey, manager);
-        if (!(await manager.ProposeAsync([Change.Update(Rotated(next, rotation, manager))], ct)).Accepted)
+        if (!(await manager.ProposeAsync([Change.Update(WithJoinTokens(next, rotation, manager))], ct)).Accepted)
             throw ApiException.OutOfSequence();
         return next.UnlockKey != cluster.UnlockKey;
     }
@@ -52,13 +54,13 @@ internal static class ClusterWrites
             return rotate
                 ? throw ApiException.Bad("cannot rotate because autolock is not turned on")
                 : cluster with { UnlockKey = "" };
-        ClusterFormat.Require(manager, Formats.Teams, "locked managers");
+        ClusterFormat.Require(manager, Formats.Teams, "locked managers"); // the version that added autolock
         return rotate || cluster.UnlockKey.Length == 0
             ? cluster with { UnlockKey = UnlockKeys.Create(manager.Ids) }
             : cluster;
     }
 
-    private static Cluster Rotated(Cluster cluster, TokenRotation rotation, ManagerContext manager)
+    private static Cluster WithJoinTokens(Cluster cluster, TokenRotation rotation, ManagerContext manager)
     {
         if (rotation is { Worker: false, Manager: false })
             return cluster;

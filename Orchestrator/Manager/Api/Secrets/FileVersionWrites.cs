@@ -10,15 +10,15 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Rotates secrets and configs by storing a new version under the same name.</summary>
+/// <summary>Rotates secrets and configs ("files") by storing a new version under the same name.</summary>
 internal static class FileVersionWrites
 {
     /// <param name="next">builds the desired version from the current one</param>
     /// <param name="deferred">names of services to skip, because the caller updates them later</param>
     /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
-        ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig, SecretOrConfig> next, string[] deferred,
-        CancellationToken ct) =>
+        ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig, SecretOrConfig> next,
+        string[] deferred, CancellationToken ct) =>
         PutAsync(manager, kind, name, versions => next(versions[0]), deferred, ct);
 
     /// <param name="number">the version whose data to restore; null for the previous version</param>
@@ -52,8 +52,8 @@ internal static class FileVersionWrites
 
     /// <param name="build">builds the desired version from all versions, newest first</param>
     private static async Task<(FileId Id, bool IsNew)> PutAsync(
-        ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig[], SecretOrConfig> build, string[] deferred,
-        CancellationToken ct)
+        ManagerContext manager, FileKind kind, string name, Func<SecretOrConfig[], SecretOrConfig> build,
+        string[] deferred, CancellationToken ct)
     {
         var id = FileId.From(manager.Ids.Next());
         var newest = id;
@@ -63,20 +63,21 @@ internal static class FileVersionWrites
             var (current, now) = (versions[0], manager.Time.GetUtcNow());
             var desired = build(versions);
             SecretOrConfigValidator.Check(kind, desired);
-            SecretOrConfigWrites.RequireFields(manager, desired);
+            SecretOrConfigWrites.RequireFields(manager, desired); // checks the driver and the feature gates
             if (HasContentOf(current, desired))
             {
                 newest = current.Id;
                 return SecretOrConfigWrites.Relabelled(current, desired.Labels, now);
             }
-            if (desired.Driver is not null)
+            if (desired.Driver is not null) // a secret that a backup or restore uses cannot come from a plugin
                 SecretOrConfigWrites.RequireNoBackup(new InUse(state), current);
             if (desired is Secret secret && GatewayProblem(state, secret, id, now) is { } problem)
                 throw ApiException.Bad(problem);
-            var settings = DnsDomainWrites.Rotate(state, current, desired with { Id = id }, manager.Caller, now);
+            // ACME zones that use the secret as their DNS-01 credentials switch to the new version.
+            var acmeChanges = DnsDomainWrites.Rotate(state, current, desired with { Id = id }, manager.Caller, now);
             newest = id;
             return FileVersions.RotationChanges(state, current, desired with { Id = id }, now)
-                .Where(change => !deferred.Contains(ServiceNameOf(change))).Concat(settings);
+                .Where(change => !deferred.Contains(ServiceNameOf(change))).Concat(acmeChanges);
         }, ct);
         return (newest, newest == id);
     }
@@ -93,7 +94,7 @@ internal static class FileVersionWrites
         ((change.Value as Service)?.Spec ?? (change.Value as ServiceRevision)?.Spec)?.Name;
 
     /// <summary>Compares in constant time. A plugin's value is unknown, so it always differs.</summary>
-    private static bool HasContentOf(SecretOrConfig current, SecretOrConfig desired) => current.IsTemplate == desired.IsTemplate
-        && current.Driver is null && desired.Driver is null
+    private static bool HasContentOf(SecretOrConfig current, SecretOrConfig desired) =>
+        current.IsTemplate == desired.IsTemplate && current.Driver is null && desired.Driver is null
         && CryptographicOperations.FixedTimeEquals(current.Data.Span, desired.Data.Span);
 }

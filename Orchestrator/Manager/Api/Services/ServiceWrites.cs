@@ -22,7 +22,8 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Creates, changes and removes services. A returned list holds warnings.</summary>
+/// <summary>Creates, changes and removes services. A returned list holds warnings. A format is a version of the
+/// cluster's state, and acts as a feature gate: a feature is rejected until all managers support its format.</summary>
 internal static class ServiceWrites
 {
     public static async Task<(ServiceId Id, IReadOnlyList<string> Warnings)> CreateAsync(
@@ -39,7 +40,7 @@ internal static class ServiceWrites
         var service = NewService(manager, new StackReferences(manager, stored: null).Resolve(spec), "");
         var transaction = Transaction.Of([.. CreateChanges(manager.State, service)]);
         ServicePrivileges.Preview(manager, manager.State, transaction.Changes);
-        PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent);
+        PathVolumeAdmission.Admit(manager.State, transaction.Changes, manager.UserAgent); // checks the bind mounts
         var state = StateStore.After(manager.State, transaction, out var rejection);
         Invariant.Require(rejection is null,
             $"a new service was unexpectedly rejected: {rejection?.Kind} {rejection?.Subject}");
@@ -52,13 +53,12 @@ internal static class ServiceWrites
         var id = ServiceId.From(manager.Ids.Next());
         if (spec.Name.Length == 0)
             spec = spec with { Name = GeneratedNames.Of(id.Value) };
-        spec = spec with
-        {
-            Namespace = manager.Namespace, HasAutomaticOrder = manager.State.Format >= Formats.DataSafety,
-        };
+        var mayDefaultToStartFirst = manager.State.Format >= Formats.DataSafety;
+        spec = spec with { Namespace = manager.Namespace, HasAutomaticOrder = mayDefaultToStartFirst };
         SpecValidator.Check(spec);
-        spec = GeneratedTags.Pin(manager.State, JobSchedule.WithCronSemantics(spec, stored: null), stored: null);
-        RequireFormat(manager, spec);
+        spec = JobSchedule.WithCronSemantics(spec, stored: null); // a schedule matches day of month OR weekday
+        spec = GeneratedTags.Pin(manager.State, spec, stored: null); // resolves pushed images' tags to digests
+        CheckFeatureGates(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
@@ -69,12 +69,12 @@ internal static class ServiceWrites
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {given.Spec.Name} already exists");
         DependencyValidator.CheckCycles(given, state);
-        return Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var extraChanges))
-            .AddRange(HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(extraChanges);
+        var changes = Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var extraChanges));
+        var nodeAffinityForHostPaths = HostPathPinner.Inherit(state, given.Spec, given.Meta.CreatedAt);
+        return changes.AddRange(nodeAffinityForHostPaths).AddRange(extraChanges);
     }
 
-    /// <summary>Rejects features that need a newer state format (cluster version) than all managers support.</summary>
-    private static void RequireFormat(ManagerContext manager, ServiceSpec spec)
+    private static void CheckFeatureGates(ManagerContext manager, ServiceSpec spec)
     {
         if (PodFeatures.FirstUsedBy(spec.Template) is { } feature)
             ClusterFormat.Require(manager, Formats.Pods, feature);
@@ -97,19 +97,19 @@ internal static class ServiceWrites
     }
 
     /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
-    /// <param name="extraChanges">preconditions on the domains' secrets, and changes that grow full networks</param>
+    /// <param name="extraChanges">preconditions on the domains' secrets, and new subnets for full networks</param>
     private static Service Allocate(
         StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> extraChanges)
     {
         CheckVolumeNames(service);
         service = service with { Spec = ServiceNetworks.Resolve(state, service.Spec) };
-        service = PullCredentials.WithLegacyAuthCopy(state, service);
-        if (!ServiceAllocator.TryAllocateGrowing(state, service, out var connected, out var growth, out var problem))
+        service = PullCredentials.WithLegacyAuthCopy(state, service); // version 0.3 cannot read pull secrets
+        if (!ServiceAllocator.TryAllocateGrowing(state, service, out var allocated, out var subnets, out var problem))
             throw AllocationError(state, service, problem);
         if (UserCertificates.Problem(state, service.Spec, now) is { } certificate)
             throw ApiException.Bad(certificate);
-        extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Precondition), .. growth];
-        return connected;
+        extraChanges = [.. DomainSecrets.Of(state, service.Spec).Select(Change.Precondition), .. subnets];
+        return allocated;
     }
 
     /// <summary>The agent checks the names again after it has expanded their templates.</summary>
@@ -147,12 +147,11 @@ internal static class ServiceWrites
     {
         // An empty name keeps the stored one, so a placeholder is validated instead.
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
-        RequireFormat(manager, JobSchedule.WithCronSemantics(spec, stored));
+        CheckFeatureGates(manager, JobSchedule.WithCronSemantics(spec, stored));
     }
 
-    /// <summary>An automated update, such as from a deploy webhook.</summary>
+    /// <summary>An automated update, such as from a deploy webhook. Returns null if it is skipped.</summary>
     /// <param name="change">returns null to skip the update because the service has changed meanwhile</param>
-    /// <returns>null if the update was skipped</returns>
     public static async Task<IReadOnlyList<string>?> ChangeAsync(
         ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string author,
         CancellationToken ct)
@@ -171,13 +170,12 @@ internal static class ServiceWrites
                 .Select(entry => entry.Value is ServiceRevision revision
                     ? entry with { Value = revision with { Author = author } }
                     : entry);
-            return OneShots.WaitForRunning(state, old, [.. changes]); // the update waits for running migration jobs
+            return OneShots.WaitForRunning(state, old, [.. changes]); // the update waits until running migrations end
         }, ct);
         return changed is null ? null : warnings;
     }
 
     /// <summary>Dry run of an update: validates it and computes the result without writing.</summary>
-    /// <returns>the state with the changed service in it</returns>
     public static (StateSnapshot State, Service Service) PlanUpdate(
         ManagerContext manager, Service old, ServiceSpec spec, bool isDeployment = false)
     {
@@ -190,7 +188,7 @@ internal static class ServiceWrites
             return (state, old);
         Change[] changes = [.. Revisions.AddNext(state, old, allocated, UpdateState.Updating, "", now), .. extra];
         ServicePrivileges.Preview(manager, state, changes);
-        PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
+        PathVolumeAdmission.Admit(state, changes, manager.UserAgent); // rejects bind mounts that hide a stack's data
         var next = StateStore.After(state, Transaction.Of([.. changes]), out var rejection)
             ?? throw ApiException.Unavailable($"{rejection?.Subject} was modified concurrently: try again");
         return (next, next.Service(old.Id)!);
@@ -225,7 +223,7 @@ internal static class ServiceWrites
         var warnings = await manager.CommitAsync(state =>
         {
             var (spec, now) = (specOf(state), manager.Time.GetUtcNow());
-            RequireFormat(manager, spec);
+            CheckFeatureGates(manager, spec);
             settingWarnings = [.. ExposureWarnings.Of(spec, state), .. MultiWriterWarnings.Of(spec)];
             if (state.ServiceNamed(spec.Name) is not { } old)
                 return CreateChanges(
@@ -270,8 +268,7 @@ internal static class ServiceWrites
         ManagerContext manager, string name, CancellationToken ct)
     {
         var before = manager.State;
-        await manager.CommitAsync(
-            state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
+        await manager.CommitAsync(state => ServiceRemoval.Of(before = state, name, manager.Time.GetUtcNow()), ct);
         return [.. BrokenReferenceWarnings.Of(manager.Caller, ServiceRemoval.BrokenDependents(before, name))];
     }
 
@@ -283,7 +280,8 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
-        spec = DefaultOrder.Inherit(JobSchedule.WithCronSemantics(spec, old.Spec), old.Spec);
+        spec = JobSchedule.WithCronSemantics(spec, old.Spec);
+        spec = DefaultOrder.Inherit(spec, old.Spec); // keeps the default update order: start-first or stop-first
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
@@ -322,7 +320,7 @@ internal static class ServiceWrites
                 throw ApiException.OutOfSequence();
             var next = change(state, old);
             var changes = UpdateChanges(state, old, next, phase, message, manager.Time.GetUtcNow(), isDeployment);
-            // The update waits for a running migration job, unless it is forced. A stack deployment adds its own wait.
+            // Unless forced, the update waits until a running migration ends. A stack deployment adds its own wait.
             var awaitsJob = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
             return awaitsJob ? OneShots.WaitForRunning(state, old, [.. changes]) : changes;

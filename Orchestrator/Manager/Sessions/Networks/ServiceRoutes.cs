@@ -12,10 +12,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// The routing data that the nodes receive for one service and its tasks, like a Kubernetes Service with its
-/// EndpointSlice. A task "serves" if it is ready to receive new connections. Pure.
-/// </summary>
+/// <summary>The routing data that the nodes receive for one service and its tasks, like a Kubernetes Service with its
+/// EndpointSlice. Ready tasks on live nodes get the traffic. If there are none, <see cref="IsLastResort"/> chooses the
+/// tasks. A planned outage is the downtime that an update, drain, move or backup causes. Pure.</summary>
 internal sealed record ServiceRoutes
 {
     public static ServiceRoutes None { get; } = new();
@@ -31,7 +30,7 @@ internal sealed record ServiceRoutes
 
     public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
 
-    /// <inheritdoc cref="GatewayRoutes.IndexPrefixesOf"/>
+    /// <summary>Keys of the hosts and secrets that the routes use. If one changes, the routes are rebuilt.</summary>
     public ImmutableArray<string> IndexPrefixes { get; private init; } = [];
 
     /// <summary>Sent to all nodes, because each forwards the traffic for its published ports and domains.</summary>
@@ -42,17 +41,17 @@ internal sealed record ServiceRoutes
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id); // null once the service is removed
-        var enforced = stored is null ? null : EffectiveSpecs.Of(state, stored); // with the gateway rules of old tasks
-        var reachable = stored ?? RemovalOrder.StillServing(state, id); // a removed service may still have dependents
-        var routed = reachable is null ? null : ToRoutedService(state, reachable, enforced ?? reachable);
+        // The stored service, plus the paths and access rules of earlier revisions whose tasks still get requests.
+        var effective = stored is null ? null : EffectiveSpecs.Of(state, stored);
+        var routed = stored is null ? ToRemovedService(state, id) : ToRoutedService(state, stored, effective!);
         if (routed is null && state.TasksOf(id).IsEmpty)
             return null;
         var hasDomain = routed?.Http is { Routes.IsEmpty: false };
-        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, enforced, routed);
+        var isClusterWide = hasDomain || HasClusterWideTraffic(state, stored, effective, routed);
         var noneIsReady = !state.TasksOf(id).Values.Any(task => IsReadyOnLiveNode(state, task));
-        if (routed is not null && enforced is not null && noneIsReady)
-            routed = WithoutServingTask(state, enforced, routed);
-        var (tasks, networks, tasksNeedAllNodes) = RoutedTasksOf(state, id, stored, enforced, noneIsReady);
+        if (routed is not null && effective is not null && noneIsReady)
+            routed = WithoutReadyTask(state, effective, routed);
+        var (tasks, networks, tasksNeedAllNodes) = RoutedTasksOf(state, id, stored, effective, noneIsReady);
         networks.UnionWith(routed?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
         if (routed is null && tasks.Count == 0)
             return null;
@@ -62,17 +61,21 @@ internal sealed record ServiceRoutes
             Tasks = ReuseUnchanged(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsClusterWide = isClusterWide || tasksNeedAllNodes,
-            Certificates = hasDomain ? ServedCertificates.Of(state, enforced!) : [],
-            IndexPrefixes = enforced is null ? [] : GatewayRoutes.IndexPrefixesOf(enforced, routed?.Http),
+            Certificates = hasDomain ? ServedCertificates.Of(state, effective!) : [],
+            IndexPrefixes = effective is null ? [] : GatewayRoutes.IndexPrefixesOf(effective, routed?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
+
+    /// <summary>A removed service stays reachable while the services that depend on it are stopping.</summary>
+    private static RoutedService? ToRemovedService(StateSnapshot state, ServiceId id) =>
+        RemovalOrder.StillServing(state, id) is { } removed ? ToRoutedService(state, removed, removed) : null;
 
     private static bool IsReadyOnLiveNode(StateSnapshot state, ServiceTask task) =>
         IsReady(task) && task.NodeId is { } node && RouteChanges.IsReachable(state.Node(node));
 
     private static (List<RoutedTask> Tasks, SortedSet<string> Networks, bool NeedAllNodes) RoutedTasksOf(
-        StateSnapshot state, ServiceId id, Service? stored, Service? service, bool noneIsReady)
+        StateSnapshot state, ServiceId id, Service? stored, Service? effective, bool noneIsReady)
     {
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var needAllNodes = false;
@@ -82,30 +85,31 @@ internal sealed record ServiceRoutes
         var awaitingMinReady = stored is null ? [] : FallbackTasks.AwaitingMinReady(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
-            if (ToRoutedTask(state, task, service, noneIsReady) is not { } routed)
+            if (ToRoutedTask(state, task, effective, noneIsReady) is not { } routed)
                 continue;
             if (fallbacks.Contains(task.Id))
                 routed = routed with { IsFallback = true };
             else if (routed.IsReady && !noneIsReady && awaitingMinReady.Contains(task.Id))
                 routed = routed with { IsReady = false, AwaitsMinReady = true };
-            tasks.Add(task.IsIsolated ? Isolated(routed) : SlotPorts.Restrict(routed, service));
+            tasks.Add(task.IsIsolated ? Isolated(routed) : SlotPorts.Restrict(routed, effective));
             networks.UnionWith(routed.Addresses.Select(address => address.Network.Value));
-            needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: service is null);
+            needAllNodes |= NeedsAllNodes(state.SpecOf(task), isRemoved: effective is null);
         }
         return (tasks, networks, needAllNodes);
     }
 
-    /// <summary>Like <see cref="Of"/>, but avoids downtime while a domain moves from one service to another.</summary>
+    /// <summary>Like <see cref="Of"/>, but avoids downtime while a domain moves from one service to another. Until
+    /// the domain has a new owner, the service keeps its old domains. After that, the ID is the new owner's.</summary>
     public static ServiceRoutes DuringCutover(
         DomainCutover cutover, StateSnapshot state, ServiceId id, ServiceRoutes before)
     {
         var next = Of(state, id, before) ?? None;
         if (!cutover.HasNewOwner)
             next = next.WithDomainsOf(before, state);
-        else if (next.Service is { Http: { } http } routed) // proxies queue requests while the new owner starts
+        else if (next.Service is { Http: { } http } routed) // proxies hold requests while the new owner starts
         {
-            var queueing = ActivationOptions.HoldPolicyOf(state.Service(id)!.Spec, isInterrupted: true);
-            next = next with { Service = routed with { Http = http with { Hold = queueing } } };
+            var holdPolicy = ActivationOptions.HoldPolicyOf(state.Service(id)!.Spec, isInterrupted: true);
+            next = next with { Service = routed with { Http = http with { Hold = holdPolicy } } };
         }
         if (before.Service is { } old && next.Service is { } updated && Canonical.Same(old, updated))
             next = next with { Service = old };
@@ -118,9 +122,9 @@ internal sealed record ServiceRoutes
     /// <summary>Whether every node needs the routes, because of a current or former published port, a former domain, or
     /// the service's role as a forward-auth server.</summary>
     private static bool HasClusterWideTraffic(
-        StateSnapshot state, Service? stored, Service? enforced, RoutedService? routed) =>
-        enforced is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
-        || WorkloadPorts.MayHaveConnections(state, enforced) || routed?.Http is { IsAuthServer: true };
+        StateSnapshot state, Service? stored, Service? effective, RoutedService? routed) =>
+        effective is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
+        || WorkloadPorts.MayHaveConnections(state, effective) || routed?.Http is { IsAuthServer: true };
 
     private static bool NeedsAllNodes(ServiceSpec taskSpec, bool isRemoved) =>
         taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
@@ -154,7 +158,7 @@ internal sealed record ServiceRoutes
         {
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
-            // The tasks of a removed service serve its domains until the handover ends.
+            // The tasks of a removed service serve its domains until the cutover ends.
             var isRetained = state.Service(routed.Id) is null && known.IsReady && state.Task(task.Id)!.Status.IsServing;
             return task with
             {
@@ -163,15 +167,15 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>Adjusts a service that has no ready task. During a planned replacement, new connections are queued for
+    /// <summary>Adjusts a service that has no ready task. During a planned outage, new connections are held for
     /// the new task. Otherwise DNS returns the task that is starting.</summary>
-    private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService routed)
+    private static RoutedService WithoutReadyTask(StateSnapshot state, Service service, RoutedService routed)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
-        // A database cluster's member gets no queueing: its peers may have to reach it before it can become healthy.
-        var queuesConnections = PlannedOutages.QueuesConnections(state, service)
+        // A database cluster's member is exempt: its peers may have to reach it before it can become healthy.
+        var holdsConnections = PlannedOutages.QueuesConnections(state, service)
             && (starting is null || DatabasePeers.OthersOf(state, service).IsEmpty);
-        return queuesConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
+        return holdsConnections ? routed with { HoldsConnections = true } : routed with { Starting = starting };
     }
 
     /// <summary>After a domain's removal, nodes still need the task routes, or they reset in-flight requests.</summary>
@@ -179,8 +183,8 @@ internal sealed record ServiceRoutes
         service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
-    /// <param name="noneIsReady">no task on a live node serves, so tasks on down nodes may get the traffic</param>
-    private static RoutedTask? ToRoutedTask(StateSnapshot state, ServiceTask task, Service? service, bool noneIsReady)
+    /// <param name="noneIsReady">no task on a live node is ready, so tasks on down nodes may get the traffic</param>
+    private static RoutedTask? ToRoutedTask(StateSnapshot state, ServiceTask task, Service? effective, bool noneIsReady)
     {
         if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
             return null;
@@ -196,22 +200,22 @@ internal sealed record ServiceRoutes
             Name = state.NameOf(task),
             Namespace = spec.Namespace,
             Node = node.Number,
-            Addresses = WorkloadPorts.ReachableAddresses(state, task, service, DefaultRouteFirst(state, task)),
+            Addresses = WorkloadPorts.ReachableAddresses(state, task, effective, DefaultRouteFirst(state, task)),
             Aliases = TaskAliases.Of(task, spec, node),
             Subdomain = IdentityOptions.Subdomain.Of(spec),
             IsDesired = ShouldRun(task),
             Revision = task.Revision,
-            HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
-            Targets = service is null ? [] : TargetPorts.RouteOverridesOf(state, service, task),
+            HttpPort = effective is null ? 0 : TargetPorts.Of(state, effective, task),
+            Targets = effective is null ? [] : TargetPorts.RouteOverridesOf(state, effective, task),
             Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
             HasEngineNetwork = spec.Template.Networks.Any(
                 joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-            IsReady = noneIsReady ? IsLastResort(state, task, service) : IsReadyOnLiveNode(state, task),
+            IsReady = noneIsReady ? IsLastResort(state, task, effective) : IsReadyOnLiveNode(state, task),
             IsSuspended = MayResume(task) && !IsReady(task) && !task.Status.AwaitsLongRequest,
             IsTakingOver = noneIsReady && IsTakingOver(task),
-            Ports = service is null || service.TemplateRevision == task.Revision
+            Ports = effective is null || effective.TemplateRevision == task.Revision
                 ? []
-                : TargetOverrides(WorkloadPorts.Of(state, task, service), service.IngressPorts),
+                : TargetOverrides(WorkloadPorts.Of(state, task, effective), effective.IngressPorts),
         };
     }
 
@@ -220,14 +224,14 @@ internal sealed record ServiceRoutes
         RouteChanges.MayCarryTraffic(node)
         && ((noneIsReady && IsReady(task)) || task.Status.IsPrimary || (ShouldRun(task) && IsStateful(state, task)));
 
-    private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? service) =>
-        IsReady(task) || MayResume(task) || ServesUntilItStops(state, task, service);
+    private static bool IsLastResort(StateSnapshot state, ServiceTask task, Service? effective) =>
+        IsReady(task) || MayResume(task) || IsFinishingLongRequest(state, task, effective);
 
-    /// <summary>During a planned interruption, a task that delays its stop for a long request keeps accepting other
-    /// requests. They would otherwise be queued until the long request ends.</summary>
-    private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
-        task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
-        && PlannedOutages.Interrupts(state, service);
+    /// <summary>During a planned outage, a task that delays its stop for a long request keeps accepting other
+    /// requests. They would otherwise be held until the long request ends.</summary>
+    private static bool IsFinishingLongRequest(StateSnapshot state, ServiceTask task, Service? effective) =>
+        task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && effective is not null
+        && PlannedOutages.Interrupts(state, effective);
 
     /// <summary>A task that restores a database dump keeps its outgoing routes, but clients cannot find it.</summary>
     private static RoutedTask Isolated(RoutedTask routed) => routed with
@@ -239,11 +243,9 @@ internal sealed record ServiceRoutes
     private static bool IsStateful(StateSnapshot state, ServiceTask task) =>
         LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
 
-    /// <summary>
-    /// Sorts the address on the task's default route first. Published ports and proxies use the first address, and
-    /// replies must leave by the same interface: otherwise <c>rp_filter</c> drops the request, and a UDP reply has the
-    /// wrong source. For the default route, a node prefers a network that is not internal, then one with IPv6.
-    /// </summary>
+    /// <summary>Published ports and proxies use the first address, and replies must leave by the same interface:
+    /// otherwise <c>rp_filter</c> drops the request, and a UDP reply has the wrong source. Replies take the default
+    /// route, for which a node prefers a network that is not internal, then one with IPv6.</summary>
     private static ImmutableArray<NetworkAddress> DefaultRouteFirst(StateSnapshot state, ServiceTask task)
     {
         if (task.Addresses.Length == 1)
@@ -287,7 +289,7 @@ internal sealed record ServiceRoutes
         MayStart: true, Desired: <= TaskState.Running, Restart: not null, Status.State: < TaskState.Running,
     };
 
-    private static RoutedService? ToRoutedService(StateSnapshot state, Service service, Service enforced)
+    private static RoutedService? ToRoutedService(StateSnapshot state, Service service, Service effective)
     {
         var networks = state.NetworksOf(service.Spec);
         if (networks.IsEmpty)
@@ -303,7 +305,7 @@ internal sealed record ServiceRoutes
             Stack = service.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
             PublishesNotReady = ServiceOptions.PublishNotReady.Of(service.Spec),
             IsSingle = SingleReplicas.IsSingle(state, service),
-            Http = HttpServices.Of(state, enforced),
+            Http = HttpServices.Of(state, effective),
             Policy = NetworkPolicies.Of(state, service),
             Primary = service.PrimaryAddresses.IsEmpty ? null : Primaries.Of(state, service.Id)?.Id,
         };

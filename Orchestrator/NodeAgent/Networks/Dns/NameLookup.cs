@@ -3,10 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>
-/// Resolves cluster names and addresses for the client that sent a DNS query. Services and tasks have names as in
-/// Docker. A <see cref="DnsServiceName"/> is like a Kubernetes Service, and has a host record for each task. Pure.
-/// </summary>
+/// <summary>Resolves cluster names and addresses for a DNS client. A network's <c>Names</c> are Docker's service and
+/// task names. Its <c>ServiceNames</c> are Kubernetes Services, with a host record for each task. Pure.</summary>
 internal static class NameLookup
 {
     private const string ShortSuffix = ".svc";
@@ -19,7 +17,7 @@ internal static class NameLookup
         ResolveWithZoneSuffix(origin, name) // web.shop.svc.cluster.local
         ?? FirstFound(origin, network => ResolveUnqualified(origin, network, name)) // web, tasks.web
         ?? FirstFound(origin, network => ResolveWithNetwork(origin, network, name)) // web.backend
-        ?? ResolveWithOwnNamespace(origin, name) // web.shop
+        ?? ResolveWithOwnNamespace(origin, name) // web.shop; after Docker's forms, so that those keep their meaning
         ?? ResolveDnsServer(name);
 
     /// <summary>Whether the name is in the cluster's zone, even with a search domain appended by the client.</summary>
@@ -33,20 +31,20 @@ internal static class NameLookup
     internal static string? NameOf(DnsOrigin origin, IPAddress address)
     {
         var text = address.ToString();
-        if (origin.Caller?.Self is { } self && ContainsAddress(self.Addresses, text))
-            return self.Name + FullSuffix;
-        return ReverseLookupServiceName(origin, text) ?? ReverseLookupTask(origin, text);
+        if (origin.Caller?.Self is { } ownHost && ContainsAddress(ownHost.Addresses, text))
+            return ownHost.Name + FullSuffix;
+        return ReverseLookupKubeService(origin, text) ?? ReverseLookupTask(origin, text);
     }
 
     /// <summary>Finds the Kubernetes Service with this virtual IP, or the host record of a task that has this address
     /// and uses the Service as its subdomain.</summary>
-    private static string? ReverseLookupServiceName(DnsOrigin origin, string address)
+    private static string? ReverseLookupKubeService(DnsOrigin origin, string address)
     {
         string? headless = null; // a host record of a headless service, used only if there is no other match
         foreach (var network in origin.Networks)
             foreach (var key in network.ServiceNames?.Keys.AsEnumerable() ?? [])
             {
-                var service = ChooseServiceName(origin, network, key)!;
+                var service = ChooseKubeService(origin, network, key)!;
                 if (service.Addresses.IsVirtual && ContainsAddress(service.Addresses, address))
                     return key + FullSuffix;
                 var hosts = service.Hosts.Where(host => ContainsAddress(host.Value.Addresses, address));
@@ -77,10 +75,8 @@ internal static class NameLookup
             ? ResolveInNamespace(origin, name[..^zone.Length])
             : null;
 
-    /// <summary>
-    /// <c>NAME.NAMESPACE</c> is tried after Docker's forms, such as <c>NAME.NETWORK</c>, so those keep their meaning.
-    /// Only the client's own namespace matches. Otherwise a namespace named <c>com</c> could hijack external names.
-    /// </summary>
+    /// <summary>Resolves <c>NAME.NAMESPACE</c> only for the client's own namespace. Otherwise a namespace named
+    /// <c>com</c> could hijack external names.</summary>
     private static FoundName? ResolveWithOwnNamespace(DnsOrigin origin, string name)
     {
         var isOwn = origin.Networks.Any(network => name.EndsWith($".{network.Namespace}", StringComparison.Ordinal));
@@ -92,20 +88,19 @@ internal static class NameLookup
             ? new FoundName(new NamedAddresses([$"{ResolverRedirect.Address}"], []))
             : null;
 
-    /// <summary>
-    /// Precedence: a Docker name with a dot (<c>tasks.web</c>), the client's own host name, a Kubernetes-style name,
-    /// any other Docker name. <see cref="DnsOwnService"/> can override the addresses of the client's own service.
-    /// </summary>
+    /// <summary>Precedence: a Docker name with a dot (<c>tasks.web</c>), the client's own host name, a Kubernetes
+    /// Service, any other Docker name.</summary>
     private static FoundName? ResolveUnqualified(DnsOrigin origin, NamedNetwork network, string name)
     {
         var named = network.Names.GetValueOrDefault(name);
-        if (origin.Caller?.Service is { } own && named?.Owner == own.Id)
-            named = own.Addresses.GetValueOrDefault(network.Name, named);
+        // A task may get other addresses for its own service, so that it finds itself and its peers before it is ready.
+        if (origin.Caller?.Service is { } ownService && named?.Owner == ownService.Id)
+            named = ownService.Addresses.GetValueOrDefault(network.Name, named);
         var dockerName = named is null ? null : new FoundName(named);
         if (network.Namespace is not { } ns || (dockerName is not null && name.Contains('.')))
             return dockerName;
         return ResolveOwnHostName(origin, $"{name}.{ns}")
-            ?? ResolveServiceName(origin, network, name, ns) ?? dockerName;
+            ?? ResolveKubeService(origin, network, name, ns) ?? dockerName;
     }
 
     /// <param name="name"><c>NAME.NETWORK</c></param>
@@ -122,11 +117,11 @@ internal static class NameLookup
         if (dot < 0)
             return null;
         var (name, ns) = (qualified[..dot], qualified[(dot + 1)..]);
-        if (ResolveOwnHostName(origin, qualified) is { } self)
-            return self;
+        if (ResolveOwnHostName(origin, qualified) is { } ownHost)
+            return ownHost;
         foreach (var network in origin.Networks)
         {
-            if (ResolveServiceName(origin, network, name, ns) is { } found)
+            if (ResolveKubeService(origin, network, name, ns) is { } found)
                 return found;
             // A service of another namespace is listed as NAME.NAMESPACE under the domain for shared networks.
             var key = network.Namespace == ns ? name : $"{qualified}.{SharedNetworkNames.Domain}";
@@ -137,16 +132,16 @@ internal static class NameLookup
     }
 
     private static FoundName? ResolveOwnHostName(DnsOrigin origin, string qualified) =>
-        origin.Caller?.Self is { } self && self.Name == qualified ? new FoundName(self.Addresses) : null;
+        origin.Caller?.Self is { } ownHost && ownHost.Name == qualified ? new FoundName(ownHost.Addresses) : null;
 
     /// <param name="name"><c>NAME</c>, <c>HOST.NAME</c> or <c>_PORT._PROTOCOL.NAME</c></param>
-    private static FoundName? ResolveServiceName(DnsOrigin origin, NamedNetwork network, string name, string ns)
+    private static FoundName? ResolveKubeService(DnsOrigin origin, NamedNetwork network, string name, string ns)
     {
         if (network.ServiceNames is null)
             return null;
         var dot = name.LastIndexOf('.');
         var key = $"{name[(dot + 1)..]}.{ns}";
-        if (ChooseServiceName(origin, network, key) is not { } chosen)
+        if (ChooseKubeService(origin, network, key) is not { } chosen)
             return null;
         if (dot < 0)
             return new FoundName(chosen.Addresses)
@@ -162,7 +157,7 @@ internal static class NameLookup
 
     /// <summary>If several stacks define the Service, prefers the client's own stack. This applies only within the
     /// client's namespace, because another namespace may reuse the stack's name.</summary>
-    private static DnsServiceName? ChooseServiceName(DnsOrigin origin, NamedNetwork network, string key)
+    private static DnsServiceName? ChooseKubeService(DnsOrigin origin, NamedNetwork network, string key)
     {
         if (network.ServiceNames?.GetValueOrDefault(key) is not { } candidates)
             return null;
@@ -173,18 +168,19 @@ internal static class NameLookup
     }
 
     /// <summary>A service without ports gets port 0, because clients such as peer-finder need only the hosts.</summary>
-    private static IEnumerable<DnsEndPoint> SrvRecords(DnsServiceName name, string key, int[] ports) =>
-        from target in TargetsOf(name, key)
+    private static IEnumerable<DnsEndPoint> SrvRecords(DnsServiceName service, string key, int[] ports) =>
+        from target in SrvTargetsOf(service, key)
         from port in ports.DefaultIfEmpty()
         select new DnsEndPoint(target, port);
 
-    private static IEnumerable<string> TargetsOf(DnsServiceName name, string key)
+    private static IEnumerable<string> SrvTargetsOf(DnsServiceName service, string key)
     {
-        if (name.ExternalName.Length > 0)
-            return [name.ExternalName];
-        if (name.Addresses.IsVirtual)
+        if (service.ExternalName.Length > 0)
+            return [service.ExternalName];
+        if (service.Addresses.IsVirtual)
             return [key + FullSuffix];
-        return name.Hosts.Where(host => host.Value.IsListed).Select(host => $"{host.Key}.{key}{FullSuffix}");
+        return service.Hosts.Where(host => host.Value.IsListed) // normally the ready tasks
+            .Select(host => $"{host.Key}.{key}{FullSuffix}");
     }
 }
 
