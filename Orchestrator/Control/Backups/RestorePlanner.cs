@@ -6,17 +6,20 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>The options of a restore request. The API supplies the callbacks, which throw its exceptions.</summary>
+/// <param name="HasSource">the request names the volume whose backup to restore</param>
+/// <param name="HasRepository">the request names a repository, instead of using the backup policy's</param>
+/// <param name="HasCommand">the request itself, not the backup policy, supplies the command that loads a dump</param>
 /// <param name="Node">the name or id of the target node; null for the default</param>
 /// <param name="RequireFormat">throws unless the cluster has the Raft log format that the named feature needs</param>
 public sealed record RestoreOptions(
     bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode,
     Action<int, string> RequireFormat);
 
-/// <summary>
-/// Decides how and on which node a volume is restored: from files, or by a command that loads a database dump. A dump
-/// is loaded into a node's current copy of the volume, or into a new copy. If no service mounts the volume, a temporary
-/// scratch service loads it. A slot template, such as <c>db-{{.Task.Slot}}</c>, names all replicas' volumes. Pure.
-/// </summary>
+/// <summary>Decides how and on which node volume <c>name</c> is restored: from files, or by a command that loads a
+/// database dump. A slot template, such as <c>db-{{.Task.Slot}}</c>, names the volumes of all replicas. Pure.</summary>
+/// <remarks>The API calls the public methods in source order. It calls the two <c>With</c> methods only if the request
+/// has no command. It ends with <see cref="InTemporaryService"/> if a dump needs a cloned task to load it, and with
+/// <see cref="Place"/> otherwise. A copy is the Docker volume that holds the volume's data on one node.</remarks>
 public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
 {
     /// <summary>The limit on unfinished restores in each namespace.</summary>
@@ -28,7 +31,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
 
     public void RequireNoConflict()
     {
-        // Of several volumes that are restored together, only the first counts. The others may be restored again.
+        // A consistency group counts as one restore, of the requested volume. Its other volumes cause no conflict.
         var unfinished = state.All(StoredKinds.BackupRuns).Values
             .Where(run => run is { IsRestore: true, IsFinished: false, IsFirstInGroup: true });
         if (unfinished.Any(run => run.Volume == name))
@@ -43,7 +46,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
     public string PolicyVolume(string source) =>
         _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
 
-    /// <returns>the task that writes to the source, if no service mounts the target; otherwise null</returns>
+    /// <summary>If no service mounts the target, a temporary clone of the source's task must load the dump.</summary>
+    /// <returns>the task that writes to the source; null if no clone is needed or possible</returns>
     public ServiceTask? TaskToCloneForRestore(string source)
     {
         if (state.Format < Formats.Version05 || source == name || BackupPolicy.IsTemplate(name))
@@ -52,7 +56,8 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return isMounted ? null : TemporaryServices.SourceTaskOf(state, ns, source);
     }
 
-    /// <summary>Records which other volumes of the same tasks the caller may not restore with this one.</summary>
+    /// <summary>A restore may include the sibling volumes, which the same tasks write to. Records those that the caller
+    /// may not restore. A request that names a source restores only the one volume.</summary>
     public BackupRun WithForbiddenVolumes(BackupRun run, Func<string, bool> isForbidden)
     {
         if (state.Format < Formats.DataSafety)
@@ -90,19 +95,24 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         return run with { NodeId = node.Id, LoadsIntoNewVolume = true, UsesTemporaryService = true };
     }
 
-    public BackupRun Place(BackupRun run) => PlaceReplicaDump(run)
-        ?? (run.Settings.Command.IsEmpty ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run));
+    public BackupRun Place(BackupRun run)
+    {
+        if (PlaceReplicaDump(run) is { } replicaRun)
+            return replicaRun;
+        var restoresFiles = run.Settings.Command.IsEmpty;
+        return restoresFiles ? run with { NodeId = RequireTargetNode().Id } : PlaceDump(run);
+    }
 
     /// <summary>Loads a dump into one database replica, which replicates it to the others.</summary>
     /// <returns>the run for the whole slot template; null if the request restores a single volume</returns>
     private BackupRun? PlaceReplicaDump(BackupRun run)
     {
-        var template = _catalog.BackupNameOf(ns, name);
-        var isOneReplica = template != name;
-        // A request that names one replica and a source, but no command, is an ordinary restore of that volume.
-        if (!BackupPolicy.IsTemplate(template) || (isOneReplica && options is { HasSource: true, HasCommand: false }))
+        var template = _catalog.BackupNameOf(ns, name); // a slot template if one replica's dump backs up all replicas
+        var namesOneReplica = template != name;
+        var isPlainRestoreOfReplica = namesOneReplica && options is { HasSource: true, HasCommand: false };
+        if (!BackupPolicy.IsTemplate(template) || isPlainRestoreOfReplica)
             return null;
-        RequireDumpFor(template, isOneReplica, hasCommand: !run.Settings.Command.IsEmpty);
+        RequireDumpAndCommand(run, template, namesOneReplica);
         options.RequireFormat(Formats.DataSafety, "restores into a slot template");
         var runs = _catalog.Runs[BackupPolicy.KeyOf(ns, template)];
         if (runs.Any(other => other is { IsRestore: true, IsFinished: false }))
@@ -110,34 +120,29 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
         run = run with
         {
             Volume = template, Source = options.HasSource ? run.Source : template,
-            Replica = new() { Volume = isOneReplica ? name : "" },
+            Replica = new() { Volume = namesOneReplica ? name : "" },
             NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
         };
-        RequireUsableReplica(run, template, isOneReplica);
+        // A replica must be able to run the command. If the request names a replica, it must be that one.
+        var assigned = new ReplicaRun(state, run).Assign();
+        var copy = new ReplicaRun(state, assigned).RequireCopy();
+        if (namesOneReplica && copy.DisplayName != name)
+            throw WholeServiceError(template);
+        CommandTargets.Find(state, run, copy); // throws if no task can run it
         return run;
     }
 
-    /// <param name="hasCommand">the request or the backup policy supplies a restore command</param>
-    private void RequireDumpFor(string template, bool isOneReplica, bool hasCommand)
+    private void RequireDumpAndCommand(BackupRun run, string template, bool namesOneReplica)
     {
-        var isExplicitDump = hasCommand && (options.HasSource || options.HasRepository);
+        var requestOrPolicyHasCommand = !run.Settings.Command.IsEmpty;
+        var isExplicitDump = requestOrPolicyHasCommand && (options.HasSource || options.HasRepository);
         if (!isExplicitDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneReplica: true })
             throw StorageException.Invalid(VolumeErrors.TemplateProblem(state, ns, template));
-        if (isOneReplica && !options.HasCommand)
+        if (namesOneReplica && !options.HasCommand) // the policy's command alone must not overwrite all replicas
             throw WholeServiceError(template);
-        if (!hasCommand)
+        if (!requestOrPolicyHasCommand)
             throw StorageException.Invalid(
                 $"the backups of {template} are dumps: give the command that reads one (--command)");
-    }
-
-    /// <summary>Throws unless a replica can run the command. If the request names a replica, it must match.</summary>
-    private void RequireUsableReplica(BackupRun run, string template, bool isOneReplica)
-    {
-        var assigned = new ReplicaRun(state, run).Assign();
-        var copy = new ReplicaRun(state, assigned).RequireCopy();
-        if (isOneReplica && copy.DisplayName != name)
-            throw WholeServiceError(template);
-        CommandTargets.Find(state, run, copy);
     }
 
     /// <summary>A user who names one replica may not expect the others to lose their newer data.</summary>
@@ -146,30 +151,32 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
             + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
 
-    /// <summary>If the volume is lost, or the request names a node and no task is ready, the dump goes into an empty
-    /// copy. Otherwise it goes into a duplicate, so that a failure can be undone, or else is loaded in place.</summary>
+    /// <summary>Chooses the Docker volume that receives the dump. If the data is lost, or the request names a node and
+    /// no task is ready, that is a new, empty volume. Otherwise it is a clone of the current volume, so that a failure
+    /// can be undone. If cloning is not possible, the dump is loaded in place.</summary>
     private BackupRun PlaceDump(BackupRun run)
     {
         if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
-            return IntoNewCopy(run, copy);
+            return IntoEmptyVolume(run, copy);
         if (options.Node is not null)
             return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.IsServing)
-                ? IntoNewCopy(run, damaged)
+                ? IntoEmptyVolume(run, damaged)
                 : throw StorageException.Invalid("a dump is restored on the volume's node, so --node does not apply");
         var current = _copies.FirstOrDefault() ?? throw VolumeErrors.NotFound(name);
         if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
             throw StorageException.Conflict(
                 $"{CommandTargets.NoTaskMessage(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
-        return CanDuplicate(current, CommandTargets.Find(state, run, current))
+        return CanClone(current, CommandTargets.Find(state, run, current))
             ? run with { NodeId = current.NodeId, LoadsIntoNewVolume = true, CopiesFiles = true }
             : run;
     }
 
     /// <summary>False for a database replica, which must stay connected to its peers to replicate the dump.</summary>
-    private bool CanDuplicate(Volume copy, ServiceTask writer)
+    private bool CanClone(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
-        var isSupported = state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
+        var isSupported =
+            state.Format >= Formats.Version05 && node.Capabilities.HasFlag(AgentCapabilities.SafeRestores);
         if (!isSupported || !copy.IsBound)
             return false;
         if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
@@ -178,7 +185,7 @@ public sealed class RestorePlanner(StateSnapshot state, string ns, string name, 
             && DatabasePeers.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
     }
 
-    private BackupRun IntoNewCopy(BackupRun run, Volume lost)
+    private BackupRun IntoEmptyVolume(BackupRun run, Volume lost)
     {
         options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
         if (ReplicaVolumes.IsReplicated(state, lost))

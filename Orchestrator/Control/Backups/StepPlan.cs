@@ -19,6 +19,8 @@ public sealed class StepCall(BackupRepository repository, ResticStreamRequest re
 
 /// <summary>Plans the restic requests for the current phase of a backup or restore. Volumes that are backed up together
 /// form a consistency group, with one <see cref="BackupRun"/> each. Pure; one instance per attempt.</summary>
+/// <remarks>The iterators are coroutines: the caller executes a yielded call and sets its result, which the code after
+/// the <c>yield</c> then reads.</remarks>
 public sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -42,15 +44,12 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
     /// <inheritdoc cref="Result"/>
     public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
-    /// <summary>The node's copy of the volume that this phase reads from or restores into.</summary>
+    /// <summary>The Docker volume on the run's node that this phase reads from or restores into.</summary>
     /// <exception cref="StorageException">the run no longer has the lock on that volume</exception>
-    public Volume Copy => run.Replica is not null
+    public Volume Copy => run.Replica is not null // one replica of a database runs the command, without a lock
         ? new ReplicaRun(state, run).RequireCopy()
         : LockedVolume(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
 
-    private bool HasFailed => Result.Error.Length > 0;
-
-    /// <summary>Evaluated lazily: the caller must set the result of each call before it requests the next.</summary>
     /// <exception cref="StorageException">the step cannot be executed</exception>
     public IEnumerable<StepCall> Calls() => (run.Phase switch
     {
@@ -58,7 +57,7 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         BackupPhase.Preparing => ListGroup(ResticOperation.Prepare),
         BackupPhase.Pruning => Prune(),
         _ => Transfer(),
-    }).TakeWhile(_ => !HasFailed);
+    }).TakeWhile(_ => Result.Error.Length == 0); // stops at the first failure
 
     private ResticStreamRequest Request(ResticOperation operation, string volume) => new()
     {
@@ -77,7 +76,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         _ => throw new UnreachableException(),
     };
 
-    /// <summary>Backs up or restores the data. An in-place restore of a dump first dumps the current data.</summary>
+    /// <summary>Backs up or restores the data. A dump that is restored in place overwrites the current data, so a
+    /// safety dump saves that data first.</summary>
     private IEnumerable<StepCall> Transfer()
     {
         var operation = TransferOperation;
@@ -101,17 +101,17 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
             FileName = SnapshotNames.FileOf(run),
             Volume = copy is null || run.Replica is not null ? null : VolumeReference.To(copy),
         };
-        if (operation == ResticOperation.BackUpStopped) // the first pass may have read files while tasks wrote to them
+        if (operation == ResticOperation.BackUpStopped) // the precopy phase read the files while tasks could write
             return request with { RereadSince = run.PrecopiedAt, StallLimit = StoppedStallTimeout };
         if (!run.IsRestore && copy is not null) // any other volume backup must detect wiped data
             return DataLossCheck.AddTo(request, _catalog, run, copy, state.Node(copy.NodeId));
         if (operation == ResticOperation.CopyVolume) // the new volume starts with the files of the active one
             return request with { Source = VolumeReference.To(LockedVolume(item => item.IsActive)) };
-        return run.IsCluster ? request with { Tags = [.. request.Tags, .. ImageTags()] } : request;
+        if (!run.IsCluster)
+            return request;
+        var imageTags = ImageCatalog.CurrentImages(state).Select(SnapshotNames.ImageTag).Distinct();
+        return request with { Tags = [.. request.Tags, .. imageTags] };
     }
-
-    private IEnumerable<string> ImageTags() =>
-        ImageCatalog.CurrentImages(state).Select(SnapshotNames.ImageTag).Distinct();
 
     /// <returns>null if the volume has no dump command</returns>
     private StepCall? SafetyDumpCall(Volume copy)
@@ -125,12 +125,12 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         return new StepCall(settings.Repository, request) { SafetyDumpSettings = settings };
     }
 
-    private static ResticResult WithUndoHint(ResticResult load, ResticResult safetyDump)
+    private static ResticResult WithUndoHint(ResticResult restore, ResticResult safetyDump)
     {
         if (safetyDump.Error.Length == 0)
-            return load with { Note = $"to undo the restore, restore snapshot {safetyDump.Snapshot[..8]}" };
+            return restore with { Note = $"to undo the restore, restore snapshot {safetyDump.Snapshot[..8]}" };
         var warning = $"the earlier data could not be saved first ({safetyDump.Error})";
-        return load with { Warning = load.Warning.Length > 0 ? $"{warning}; {load.Warning}" : warning };
+        return restore with { Warning = restore.Warning.Length > 0 ? $"{warning}; {restore.Warning}" : warning };
     }
 
     private Volume LockedVolume(Func<Volume, bool> matches) => state.Volumes
@@ -206,7 +206,8 @@ public sealed class StepPlan(StateSnapshot state, BackupRun run)
         Array.Find(_groupRuns, member => member.Volume == volume)?.Settings
         ?? _catalog.PolicyOf(run.Namespace, volume)?.Settings;
 
-    /// <summary>Reports the removed snapshots, and warns if the new snapshot shows a wiped volume.</summary>
+    /// <summary>Reports the removed snapshots. Warns if the new snapshot shows that the volume has lost all its files,
+    /// unless a user has accepted that with <c>--accept</c>.</summary>
     private void RecordPruned(BackupRun member, ResticStreamRequest request, SnapshotHistory history)
     {
         var removed = history.SnapshotsOf(member.Volume).Where(item => request.Forget.Contains(item.Id));

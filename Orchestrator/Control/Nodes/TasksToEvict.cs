@@ -17,7 +17,7 @@ internal sealed record TaskToEvict(ServiceTask Task, StopCause Cause, string Rea
 /// </summary>
 public static class TasksToEvict
 {
-    /// <summary>Omits running non-job tasks with unmet constraints: their services move them gradually.</summary>
+    /// <summary>Omits running non-job tasks with unmet constraints: a rolling update moves them gradually.</summary>
     internal static ImmutableArray<TaskToEvict> Find(StateSnapshot state, Node node)
     {
         if (!IsInfoReliable(node))
@@ -70,6 +70,7 @@ public static class TasksToEvict
     private static string? UnmetConstraint(StateSnapshot state, ServiceTask task, Node node)
     {
         foreach (var constraint in ParsedConstraints.Of(state.SpecOf(task)).Hard)
+            // MayStay: the service's newer spec allows this node, and is otherwise equivalent to the task's spec.
             if (constraint?.Matches(node) == false && !UpToDate.MayStay(state, task, node))
                 return $"node {node.Description.Hostname} no longer satisfies {constraint.Text}";
         return null;
@@ -77,8 +78,8 @@ public static class TasksToEvict
 
     private static string? LostResource(ServiceTask task, Node node)
     {
-        var lost = task.Allocation?.Generic.FirstOrDefault(
-            unit => unit.Unit.Length > 0 && !node.Description.Resources.Generic.Contains(unit));
+        var lost = task.Allocation?.Generic.FirstOrDefault( // Unit is a device ID; it is empty for a counted resource
+            resource => resource.Unit.Length > 0 && !node.Description.Resources.Generic.Contains(resource));
         return lost is null ? null : $"node {node.Description.Hostname} no longer has {lost.Kind}={lost.Unit}";
     }
 
@@ -111,7 +112,8 @@ public static class TasksToEvict
     }
 
     /// <summary>Returns a selector for the first resource that is over capacity; null if there is none.</summary>
-    private static Func<NodeAllocation, long>? ExceededResource(NodeAllocation allocated, NodeResources capacity, Node node)
+    private static Func<NodeAllocation, long>? ExceededResource(
+        NodeAllocation allocated, NodeResources capacity, Node node)
     {
         if (allocated.NanoCpus > capacity.NanoCpus)
             return use => use.NanoCpus;

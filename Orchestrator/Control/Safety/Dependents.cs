@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Finds the services that refer to a service. <see cref="IndexKey"/> indexes the references. Pure.</summary>
+/// <summary>Finds the services that refer to a service, through the store's secondary index. Pure.</summary>
 internal static class Dependents
 {
     /// <summary>The services, in any namespace, that wait for this service to start, share its network or volumes, or
@@ -22,7 +22,8 @@ internal static class Dependents
 
     private static IEnumerable<string> ReferrerKeys(StateSnapshot state, ServiceId id, ServiceSpec spec) =>
         from name in new[] { spec.Name, id.Value }
-        from prefix in new[] { IndexKey.OnSharedService(spec.Namespace, name), IndexKey.OnDependency(spec.Namespace, name) }
+        from prefix in new[] // the key prefixes for a shared network or shared volumes, and for depends_on
+            { IndexKey.OnSharedService(spec.Namespace, name), IndexKey.OnDependency(spec.Namespace, name) }
         from entry in state.IndexEntries.StartingWith(prefix)
         select entry.Value;
 }

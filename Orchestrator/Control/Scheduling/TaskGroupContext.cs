@@ -7,11 +7,10 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// The per-node scheduling state of a group of identical pending tasks: the service's task and failure counts, its
-/// affinities, and its dependencies (tasks whose network or volumes it shares). Nodes with such state are ranked for
-/// this group and listed in <see cref="GroupRanked"/>. All other nodes keep their cached <see cref="NodeRanking"/> rank.
-/// </summary>
+/// <summary>The per-node scheduling state of a group of identical pending tasks: the service's task and failure counts,
+/// its affinities, and its dependencies (tasks whose network or volumes it shares).</summary>
+/// <remarks>For a node without such state, the scheduler reuses its cached <see cref="NodeRanking"/> rank. The
+/// others are tracked in <see cref="GroupRanked"/>, and <see cref="RankOf"/> ranks each for this group.</remarks>
 internal sealed class TaskGroupContext
 {
     /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
@@ -32,24 +31,25 @@ internal sealed class TaskGroupContext
     /// <summary>Per node, the number of other members of the service's database cluster. Null without any.</summary>
     private readonly Dictionary<Candidate, int>? _databaseMembers;
 
-    public TaskGroupContext(SchedulingRequest request, CandidateTable table, Colocation colocation, CycleNetworks networks)
+    public TaskGroupContext(
+        SchedulingRequest request, CandidateTable table, Colocation colocation, CycleNetworks networks)
     {
         (Request, _table, _groupId, Networks) = (request, table, table.NextGroupId(), networks);
         if (request.Strategy == SchedulingStrategy.Usage)
         {
-            table.Loads.Activate(colocation.Placed);
+            table.Loads.Activate(colocation.Placed); // includes the tasks that this scheduling cycle has placed
             request.Estimate = table.Loads.EstimateOf(request);
         }
         (_affinities, _dependencies) = (colocation.AffinitiesOf(request), colocation.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
             foreach (var node in _affinities.NodesWithOwnRank())
-                MarkRanked(table[node]);
-        foreach (var node in _dependencies.NodesOfFirst())
-            MarkRanked(table[node]);
+                Track(table[node]);
+        foreach (var node in _dependencies.NodesOfFirst()) // only nodes that run the first dependency are eligible
+            Track(table[node]);
         foreach (var node in colocation.NodesOfDatabasePeers(request))
         {
             _databaseMembers ??= [];
-            _databaseMembers[MarkRanked(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
+            _databaseMembers[Track(node)] = _databaseMembers.GetValueOrDefault(node) + 1;
         }
     }
 
@@ -60,10 +60,10 @@ internal sealed class TaskGroupContext
     /// <summary>The nodes with the local data of the task being placed. Replicas may have different volumes.</summary>
     public DataLocation Locality { get; set; } = DataLocation.Anywhere;
 
-    /// <summary>Admits replacements to nodes under memory or disk pressure. Null without earlier tasks.</summary>
+    /// <summary>Lets replacements tolerate memory or disk pressure. Null before <see cref="LoadFromState"/>.</summary>
     public PressureToleration? Pressure { get; private set; }
 
-    /// <summary>The group's unique number within the table, from 1.</summary>
+    /// <summary>The group's unique ID within the candidate table, from 1.</summary>
     public long Group => _groupId;
 
     public IReadOnlyList<Candidate> GroupRanked => _groupRanked;
@@ -77,8 +77,12 @@ internal sealed class TaskGroupContext
         foreach (var (node, count) in state.TaskCountsByNode(Request.Service))
             AddTasks(node, count);
         var failures = state.FailuresOf(Request.Service);
-        if (!failures.IsEmpty)
-            AddFailures(failures.Values, now);
+        if (failures.IsEmpty)
+            return this;
+        foreach (var task in failures.Values)
+            if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
+                && task.NodeId is { } nodeId && _table.Find(nodeId.Value) is { } candidate)
+                Track(candidate).AddFailure();
         return this;
     }
 
@@ -86,58 +90,53 @@ internal sealed class TaskGroupContext
     public void AddTasks(string node, int count)
     {
         if (_table.Find(node) is { } candidate)
-            MarkRanked(candidate).AddTasks(count);
+            Track(candidate).AddTasks(count);
     }
 
     /// <summary>Records a task that is being replaced. It counts for per-node limits, but not for spreading.</summary>
     public void AddTerminating(string node)
     {
         if (_table.Find(node) is { } candidate)
-            MarkRanked(candidate).AddTerminating();
+            Track(candidate).AddTerminating();
     }
 
-    private void AddFailures(IEnumerable<ServiceTask> tasks, DateTimeOffset now)
-    {
-        foreach (var task in tasks)
-            if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
-                && task.NodeId is { } node && _table.Find(node.Value) is { } candidate)
-                MarkRanked(candidate).AddFailure();
-    }
-
+    /// <summary>Counts one more task of the group on the node, like kube-scheduler's "assume" step.</summary>
     /// <returns>the other nodes whose rank this placement has changed</returns>
     public IReadOnlyList<Candidate> Place(Candidate candidate)
     {
         // Skip one host port per earlier failure, because a port that another process has bound would fail every time.
         LastAllocation = NodeAllocator.Choose(this, candidate.Node, candidate.Allocated, candidate.FailuresIn(_groupId),
             _dependencies.Choose(candidate));
-        Occupy(candidate, LastAllocation);
-        var unmetBefore = _affinities.UnmetSoftCountWithoutMatch;
+        Allocate(candidate, LastAllocation);
+        var violationsBefore = SoftAffinitiesViolatedByUntrackedNodes;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
-            MarkRanked(_table[node]);
+            Track(_table[node]);
         // If a soft affinity just got its first match, all nodes without a match now violate it and rank lower.
-        return unmetBefore != _affinities.UnmetSoftCountWithoutMatch ? _groupRanked : Candidates(changed);
+        if (violationsBefore != SoftAffinitiesViolatedByUntrackedNodes)
+            return _groupRanked;
+        return changed.Count == 0 ? [] : changed.Select(node => _table[node]).ToArray();
     }
 
     /// <summary>Reserves capacity for a task that must wait for others to stop, like a nominated node.</summary>
-    /// <param name="left">the node's usage after those tasks have stopped</param>
+    /// <param name="left">the resources that remain allocated on the node after those tasks have stopped</param>
     public void Reserve(Candidate candidate, NodeAllocation left)
     {
         var allocation = NodeAllocator.Choose(this, candidate.Node, left, skipped: 0, _dependencies.Choose(candidate));
-        Occupy(candidate, allocation);
+        Allocate(candidate, allocation);
         AddToAffinities(candidate);
     }
 
-    /// <summary>Counts an earlier <see cref="Reserve"/>, whose resources are already part of the node's usage.</summary>
+    /// <summary>Counts an earlier <see cref="Reserve"/>, whose resources are already allocated on the node.</summary>
     public void AddReservation(Candidate candidate)
     {
-        MarkRanked(candidate).AddTasks(1);
+        Track(candidate).AddTasks(1);
         AddToAffinities(candidate);
     }
 
     public int TasksOn(Candidate candidate) => candidate.TasksIn(_groupId);
 
-    /// <summary>The task count used for spreading.</summary>
+    /// <summary>The tasks that are not terminating. Only these count for spreading.</summary>
     public int ActiveTasksOn(Candidate candidate) => candidate.ActiveTasksIn(_groupId);
 
     public bool IsGroupRanked(Candidate candidate) => candidate.HasCountersFor(_groupId);
@@ -155,18 +154,18 @@ internal sealed class TaskGroupContext
     /// <summary>Call only for a node with an unmet dependency.</summary>
     public Sources UnmetDependency(Candidate candidate) => _dependencies.FirstUnmet(candidate)!;
 
-    /// <summary>Lower is better.</summary>
+    /// <summary>Compares failures, then soft violations, then the service's tasks, then load. Lower wins.</summary>
     public GroupRank RankOf(Candidate candidate)
     {
         var (rank, failures) = (NodeRank.Of(Request, candidate), candidate.FailuresIn(_groupId));
-        // It is a soft violation if the dependency's tasks on this node already have their even share of the group.
-        var violations = rank.SoftViolations + _affinities.UnmetSoftCount(candidate)
-            + (_dependencies.IsFull(candidate) ? 1 : 0);
-        // The usage strategy spreads only tasks with dependencies, so that each dependency task gets an even share.
-        var isUsageStrategy = Request.Estimate is not null;
-        var spreads = isUsageStrategy ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
-        var tasks = spreads ? _dependencies.Load(candidate, ActiveTasksOn(candidate)) : 0;
-        var penalty = isUsageStrategy && !spreads ? ReplicasPenalty(candidate) : 0;
+        // Dependents should be spread evenly over a dependency's tasks. Exceeding that share is a soft violation.
+        var exceedsEvenShare = _dependencies.IsFull(candidate);
+        var violations = rank.SoftViolations + _affinities.UnmetSoftCount(candidate) + (exceedsEvenShare ? 1 : 0);
+        // The usage strategy spreads by task count only if there are dependencies. Otherwise it adds a load penalty.
+        var isUsageStrategy = Request.Estimate is not null; // only that strategy estimates a task's usage
+        var spreadsByCount = isUsageStrategy ? !_dependencies.IsEmpty : Request.Strategy == SchedulingStrategy.Spread;
+        var tasks = spreadsByCount ? _dependencies.Load(candidate, ActiveTasksOn(candidate)) : 0;
+        var penalty = isUsageStrategy && !spreadsByCount ? ReplicasPenalty(candidate) : 0;
         return new GroupRank(
             Failures: failures >= FailureThreshold ? failures : 0,
             SoftViolations: violations,
@@ -174,9 +173,11 @@ internal sealed class TaskGroupContext
             CachedRank: rank with { SoftViolations = 0, LoadScore = rank.LoadScore + penalty });
     }
 
-    /// <summary>Converts the cached pool rank of a node that is not in <see cref="GroupRanked"/>.</summary>
+    /// <summary>Makes the cached rank of an untracked node comparable with <see cref="RankOf"/>.</summary>
     public GroupRank RankOfCacheRanked(NodeRank rank) =>
-        new(0, rank.SoftViolations + _affinities.UnmetSoftCountWithoutMatch, 0, rank with { SoftViolations = 0 });
+        new(0, rank.SoftViolations + SoftAffinitiesViolatedByUntrackedNodes, 0, rank with { SoftViolations = 0 });
+
+    private int SoftAffinitiesViolatedByUntrackedNodes => _affinities.UnmetSoftCountWithoutMatch;
 
     private long ReplicasPenalty(Candidate candidate) =>
         AllReplicasPenalty * ActiveTasksOn(candidate) / Math.Max(1, Request.Replicas - 1);
@@ -184,20 +185,19 @@ internal sealed class TaskGroupContext
     private void AddToAffinities(Candidate candidate)
     {
         foreach (var node in _affinities.Place(candidate))
-            MarkRanked(_table[node]);
+            Track(_table[node]);
     }
 
-    private void Occupy(Candidate candidate, TaskAllocation? allocation)
+    private void Allocate(Candidate candidate, TaskAllocation? allocation)
     {
         candidate.Allocated = candidate.Allocated.With(Request.Spec, allocation, +1);
         if (_table.Loads.IsActive)
             _table.Loads.Add(candidate, Request);
-        MarkRanked(candidate).AddTasks(1);
+        Track(candidate).AddTasks(1);
     }
 
-    private Candidate[] Candidates(List<int> nodes) => nodes.Count == 0 ? [] : [.. nodes.Select(node => _table[node])];
-
-    private Candidate MarkRanked(Candidate candidate)
+    /// <summary>On first use, resets the node's counters for this group and adds it to the tracked nodes.</summary>
+    private Candidate Track(Candidate candidate)
     {
         if (candidate.UseCountersFor(_groupId))
             _groupRanked.Add(candidate);

@@ -2,17 +2,17 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Derives the events of a transaction from the rules of the kinds that it changes. Pure.</summary>
+/// <summary>Appends a transaction's events to the event log. Each resource type has its own rules. Pure.</summary>
 internal static class StoreEvents
 {
     public static EventLog After(StateSnapshot before, Transaction transaction, StateSnapshot after)
     {
         var at = TimeOf(before.Events, transaction);
-        // Version 0.1 has recorded no events, so all managers restart the log here to stay identical.
+        // Version 0.1 recorded no events. After the upgrade, all managers start an empty event log at the same index.
         if (before.Format < Formats.Events && after.Format >= Formats.Events && before.Cluster is not null)
             return EventLog.After(after.Index, at);
         var batch = new EventBatch(before, after, at);
-        foreach (var change in FinalChanges(transaction))
+        foreach (var change in LastChangePerObject(transaction))
             if (change.Kind != ChangeKind.Precondition)
                 StoredKinds.Of(change.Table).Events?.Emit(batch, change);
         if (transaction.Leader.Length > 0 && after.Nodes.GetValueOrDefault(transaction.Leader) is { } leader)
@@ -20,10 +20,10 @@ internal static class StoreEvents
         return batch.ToLog();
     }
 
-    /// <summary>An object that is changed several times has one event.</summary>
-    private static ImmutableArray<Change> FinalChanges(Transaction transaction)
+    private static ImmutableArray<Change> LastChangePerObject(Transaction transaction)
     {
-        if (!transaction.Changes.Any(static change => change.BaseVersion == Change.SameTransaction))
+        var writesObjectTwice = transaction.Changes.Any(static change => change.BaseVersion == Change.SameTransaction);
+        if (!writesObjectTwice)
             return transaction.Changes;
         return transaction.Changes.Where(change => change.Kind != ChangeKind.Precondition)
             .GroupBy(change => (change.Table, change.Key), (_, same) => same.Last()).ToImmutableArray();

@@ -4,9 +4,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Suspends the tasks that mount a node's copy of a volume while a backup, restore or move has locked it.
-/// Their containers stop, but the tasks are not replaced. A suspension is a lease, so the node can resume the tasks
-/// without a manager. Pure.</summary>
+/// <summary>Suspends the tasks that mount a volume while a backup, restore or move has locked it. Their containers
+/// stop, but the tasks are not replaced. A suspension is a lease, so the node can resume the tasks without a manager.
+/// A <see cref="Volume"/> record, or copy, is the Docker volume that holds a volume's data on one node. Pure.</summary>
 public static class Suspensions
 {
     public const string ResumedError =
@@ -17,7 +17,7 @@ public static class Suspensions
 
     /// <summary>Suspends the tasks that mount the copies. Tasks that have not started, or whose node is older than
     /// version 0.4, are evicted instead.</summary>
-    /// <param name="permit">the authorization to stop the tasks; it enforces their disruption budgets</param>
+    /// <param name="permit">stops tasks like the Kubernetes Eviction API, enforcing their disruption budgets</param>
     public static ImmutableArray<Change> StopMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeLock volumeLock, StopPermit permit, DateTimeOffset now)
     {
@@ -34,10 +34,8 @@ public static class Suspensions
         return [.. stopped.Values.Select(Change.Update)];
     }
 
-    /// <summary>
-    /// Evicts the suspended tasks before the cutover to another copy of the volume. Once they have ended, none can
-    /// resume and change the data, so the caller can rely on <see cref="VolumeLock.IsBroken"/>.
-    /// </summary>
+    /// <summary>Evicts the suspended tasks before the cutover to another copy of the volume. A task that resumes may
+    /// change the data, and sets <see cref="VolumeLock.IsBroken"/>. Once all have ended, that flag is final.</summary>
     /// <returns>empty if all of them are evicted already</returns>
     public static ImmutableArray<Change> EvictMountingTasks(
         StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
@@ -65,7 +63,7 @@ public static class Suspensions
     public static bool AreSupportedBy(Node? node) =>
         node is not null && node.Description.Capabilities.HasFlag(AgentCapabilities.DataSafety);
 
-    /// <summary>The copies that the task was suspended for, and that are still active.</summary>
+    /// <summary>The copies that the task was suspended for, except those that are stale or being removed.</summary>
     public static Volume[] CopiesOf(StateSnapshot state, ServiceTask task) =>
     [
         .. state.VolumesOn(task.NodeId!.Value)
@@ -82,7 +80,8 @@ public static class Suspensions
             .SelectMany(dependent => WithDependents(state, dependent)).Prepend(task);
 
     private static bool CanSuspend(StateSnapshot state, ServiceTask task) =>
-        state.Format >= Formats.DataSafety && task.Desired == TaskState.Running && KeepsSlot(task) && HasStarted(task)
+        state.Format >= Formats.DataSafety // all managers run version 0.4 or later
+        && task.Desired == TaskState.Running && KeepsSlot(task) && HasStarted(task)
         && state.Node(task.NodeId!.Value) is { IsDown: false } node && AreSupportedBy(node);
 
     /// <summary>The main container has run, so a pod's init containers are done.</summary>

@@ -4,11 +4,11 @@ using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>
-/// Declares every <c>swarmnet.*</c> option of services and jobs. Validation, warnings, task replacement, version
-/// checks, flags and the table in the manual derive from these declarations. For rolling upgrades, an option names the
-/// Raft log format that it needs of all managers, and the feature ("ability") that it needs of a node's agent.
-/// </summary>
+/// <summary>Declares every <c>swarmnet.*</c> option of services and jobs. Validation, warnings, task replacement,
+/// version checks, flags and the table in the manual derive from these declarations.</summary>
+/// <remarks>For rolling upgrades, an option names the state format that all managers must support, and the capability
+/// that a node's agent must have. <see cref="Formats"/> are version numbers, each named after one of the features that
+/// it added. <c>ActiveWhen</c> limits these requirements to the values that turn the option on.</remarks>
 public static class ServiceOptions
 {
     // Filled by the initializers below, in source order, and never modified afterwards.
@@ -170,7 +170,7 @@ public static class ServiceOptions
         ActiveWhen = mode => mode != DockerSocketMode.Cluster,
     });
 
-    // Security. SecurityFilters has the abilities that these options require of a node.
+    // Security. SecurityFilters checks the node capabilities that these options require.
     public static readonly ServiceOption<bool> Privileged = Add<bool>(new(
         "swarmnet.privileged", Switch, "false")
     {
@@ -330,17 +330,16 @@ public static class ServiceOptions
             ByLabel.Add(option.Label, option);
     }
 
-    /// <summary>
-    /// The declaration that governs a label, or null. A probe governs every label with its prefix: unknown ones are
-    /// refused in new specs, but are part of the templates of stored services.
-    /// </summary>
+    /// <summary>The option that a label belongs to, or null.</summary>
     public static ServiceOption? Find(string label) =>
         ByLabel.TryGetValue(label, out var option)
             ? option
-            : TargetOf(Readiness, label) ?? TargetOf(Liveness, label) ?? TargetOf(Startup, label)
-                ?? TargetOf(Primary, label);
+            : OptionByPrefix(Readiness, label) ?? OptionByPrefix(Liveness, label) ?? OptionByPrefix(Startup, label)
+                ?? OptionByPrefix(Primary, label);
 
-    private static ServiceOption<string?>? TargetOf(ProbeOptions probe, string label) =>
+    /// <summary>Treats an unknown label with a probe's prefix like the probe's first option. New specs cannot have such
+    /// a label, but stored services may, and it must stay part of their task templates.</summary>
+    private static ServiceOption<string?>? OptionByPrefix(ProbeOptions probe, string label) =>
         probe.HasLabel(label) ? probe.Targets[0] : null;
 
     private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>

@@ -16,14 +16,15 @@ internal sealed record MeshRedirect(ImmutableHashSet<MeshTarget> Targets, bool H
 {
     internal static MeshRedirect None { get; } = new([], HasSocketMatch: false);
 
-    /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
+    /// <summary>The proxy could not be started or configured, so new tasks must not wait for it.</summary>
     internal bool HasFailed { get; init; }
 
     /// <summary>The addresses of local tasks that are already in the proxy's configuration, by service.</summary>
     internal ImmutableHashSet<(ServiceId Service, string Address)> Callers { get; init; } = [];
 }
 
-/// <summary>The nftables rules that redirect traffic to the proxy, in the node's router network namespace.</summary>
+/// <summary>The nftables rules that redirect traffic to the node's proxy, which is both the ingress gateway and the
+/// service mesh proxy. They apply in the router: the network namespace that forwards the tasks' traffic.</summary>
 internal static class ProxyRules
 {
     /// <summary>The ports of the proxy's listeners in the router.</summary>
@@ -31,9 +32,6 @@ internal static class ProxyRules
     internal const string HttpsPort = "8001";
     internal const string MeshPort = "8003";
     internal const string Listeners = $"{HttpPort}, {HttpsPort}, {MeshPort}";
-
-    private static readonly ImmutableArray<string> NftInTemporaryNamespace =
-        ["unshare", "--net", "--", "nft", "-f", "-"];
 
     /// <summary>The gateway's TCP ports on the host. The HTTPS port stays free if no domain uses TLS.</summary>
     internal static ImmutableArray<uint> GatewayPorts(NetworkView view)
@@ -52,10 +50,11 @@ internal static class ProxyRules
         var listener = port == gateway.HttpPort ? HttpPort : HttpsPort;
         var rules = $"meta nfproto ipv4 meta l4proto tcp dnat {To("ip", listener)}\n"
             + $"meta nfproto ipv6 meta l4proto tcp dnat {To("ip6", listener)}";
-        if (gateway.Constraints.IsEmpty)
+        if (gateway.Constraints.IsEmpty) // every node is a gateway
             return rules;
 
-        // A task's connection to any node arrives here, but another node may run a different program on the port.
+        // Tasks' connections to this port on any node pass these rules. A node that is no gateway may run another
+        // program on the port, so redirect them only if they go to this node, and accept the others unchanged.
         rules = $"iifname \"t*\" accept\n{rules}";
         if (!IPAddress.TryParse(view.Nodes.GetValueOrDefault(view.Self)?.Address, out var own))
             return rules;
@@ -63,14 +62,10 @@ internal static class ProxyRules
         return $"{ip} daddr {own} meta l4proto tcp dnat {To(ip, listener)}\n{rules}";
     }
 
-    /// <summary>
-    /// Redirects only while the proxy listens. The <c>socket</c> match tests the packet's destination, so the first
-    /// rule sets it to the listener. If none exists, the second rule restores it, and ordinary load balancing applies.
-    /// </summary>
-    /// <remarks>
-    /// <c>tproxy</c> is no substitute. It hands the SYN to the listener even if an earlier connection from the same
-    /// port is in TIME_WAIT. That socket then gets the rest of the handshake, and the new connection hangs.
-    /// </remarks>
+    /// <summary>Redirects only while the proxy listens. The <c>socket</c> match tests the packet's destination, so the
+    /// first rule sets it to the listener. If none exists, the second rule restores it for normal balancing.</summary>
+    /// <remarks><c>tproxy</c> is no substitute. It hands the SYN to the listener even if an earlier connection from the
+    /// same port is in TIME_WAIT. That socket gets the rest of the handshake, and the new connection hangs.</remarks>
     /// <param name="ip"><c>ip</c> or <c>ip6</c></param>
     internal static string MeshRules(int port, string ip, bool hasSocketMatch)
     {
@@ -83,10 +78,10 @@ internal static class ProxyRules
             : $"tcp dport {port} {divert}";
     }
 
-    /// <summary>Tries the mesh rules in a namespace that ends with the command.</summary>
-    /// <exception cref="NetworkException">the kernel refuses them</exception>
+    /// <summary>Tests the kernel's support for the <c>socket</c> match, in a temporary network namespace.</summary>
+    /// <exception cref="NetworkException">the kernel rejects the rules</exception>
     internal static Task ProbeSocketMatchAsync(NetworkTools tools, bool hasIpv6, CancellationToken ct) =>
-        tools.RunAsync("", NftInTemporaryNamespace, $$"""
+        tools.RunAsync("", ["unshare", "--net", "--", "nft", "-f", "-"], $$"""
             table inet probe {
               chain balance { type nat hook prerouting priority dstnat;
                 {{MeshRules(80, "ip", hasSocketMatch: true)}}{{(hasIpv6

@@ -5,10 +5,10 @@ internal sealed record NetworkView
 {
     internal static readonly NetworkView Empty = new();
 
-    /// <summary>Exceeds the number of tasks that this node stops while another node's daemon is down.</summary>
+    /// <summary>Enough for all tasks that this node may stop while another node receives no updates.</summary>
     private const int MaxRemovedTasks = 500;
 
-    /// <summary>The version after the last applied set; 0 before the first.</summary>
+    /// <summary>The version after the last applied update; 0 before the first.</summary>
     internal ulong Version { get; init; }
 
     /// <summary>This node's key in <see cref="Nodes"/>; 0 until the managers send it.</summary>
@@ -25,7 +25,7 @@ internal sealed record NetworkView
 
     internal ImmutableSortedDictionary<string, RoutedTask> Tasks { get; init; } = Ordinal<RoutedTask>();
 
-    /// <summary>Service names, which are like Kubernetes Services, by id.</summary>
+    /// <summary>The equivalents of Kubernetes Services, by ID. <see cref="Services"/> are the workloads.</summary>
     internal ImmutableSortedDictionary<string, RoutedName> Names { get; init; } = Ordinal<RoutedName>();
 
     internal ProxySettings? Proxy { get; init; }
@@ -37,12 +37,12 @@ internal sealed record NetworkView
     /// <summary>This node's most recently removed tasks. Other nodes may still route to them.</summary>
     internal ImmutableArray<RoutedTask> RemovedTasks { get; init; } = [];
 
-    /// <returns>null if the set is a delta against another version</returns>
+    /// <returns>null if the update is a delta against another version</returns>
     internal NetworkView? With(NetworkUpdate update)
     {
         if (!update.Complete && update.AppliesTo != Version)
             return null;
-        var before = update.Complete ? Empty : this;
+        var before = update.Complete ? Empty : this; // a full update replaces everything
         var tasks = before.Tasks.RemoveRange(update.RemovedTasks.Select(id => id.Value))
             .SetItems(update.Tasks.Select(task => KeyValuePair.Create(task.Id.Value, task)));
         var removed = (update.Complete ? Tasks.Keys : update.RemovedTasks.Select(id => id.Value))
@@ -63,13 +63,13 @@ internal sealed record NetworkView
                 .SetItems(update.Names.Select(name => KeyValuePair.Create(name.Id, name))),
             Proxy = update.Proxy ?? before.Proxy,
             Certificates = before.Certificates.RemoveRange(update.RemovedCertificates)
-                .SetItems(update.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
+                .SetItems(update.Certificates.Select(cert => KeyValuePair.Create(cert.Host, cert))),
             RemovedTasks =
                 [.. RemovedTasks.Concat(removed.Where(task => task.Node == update.Self)).TakeLast(MaxRemovedTasks)],
         };
     }
 
-    /// <summary>Treats replacement tasks as ready while the managers, who would report that, are unreachable.</summary>
+    /// <summary>Treats starting replacement tasks as ready while no manager can report their readiness.</summary>
     /// <returns>null if nothing changes</returns>
     internal NetworkView? WithReplacementsReady()
     {

@@ -48,7 +48,7 @@ public sealed class DurableLog : IDisposable
 
     /// <summary>Returns when all entries are durable. Existing entries from the first index on are replaced.</summary>
     /// <remarks>After a crash, the log is unchanged, truncated at or after that index, or has new entries.</remarks>
-    /// <param name="entries">non-empty and contiguous, starting no later than the last index plus one</param>
+    /// <param name="entries">non-empty, with no gap after the log or between them, and non-decreasing terms</param>
     /// <exception cref="LogException">nothing may be acknowledged, now or later</exception>
     internal void Append(ImmutableArray<LogEntry> entries) => Guarded(() =>
     {
@@ -80,6 +80,7 @@ public sealed class DurableLog : IDisposable
 
     public void Dispose() => CloseActive();
 
+    /// <summary>Deletes the entries from the index on. It must not precede the oldest retained entry.</summary>
     private void TruncateFrom(ulong index)
     {
         Invariant.Require(index >= FirstIndex, "the log is never cut where it is not kept any more");
@@ -88,13 +89,9 @@ public sealed class DurableLog : IDisposable
             Delete(_segments.Count - 1);
         LastIndex = index - 1;
         LastTerm = 0;
-        if (_segments.Count > 0)
-            Reopen(_segments[^1].First);
-    }
-
-    private void Reopen(ulong first)
-    {
-        using var file = SegmentFile.Open(_env, first);
+        if (_segments.Count == 0)
+            return;
+        using var file = SegmentFile.Open(_env, _segments[^1].First);
         var scan = new SegmentScan(file, lastTerm: 0);
         scan.ReadThrough(LastIndex);
         LastTerm = scan.LastTerm;
@@ -147,6 +144,7 @@ public sealed class DurableLog : IDisposable
         _active = null;
     }
 
+    /// <summary>Runs a write. If it throws, the log rejects all further writes.</summary>
     private void Guarded(Action work)
     {
         Invariant.Require(!_failed, "the log has failed before and takes nothing more");

@@ -4,7 +4,8 @@ using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary>Serves <c>volume backup</c>. An empty volume name means the cluster's own state.</summary>
+/// <summary>Serves <c>volume backup</c>. An empty volume name means the cluster's own state. A slot template, such as
+/// <c>db-{{.Task.Slot}}</c>, names one volume per replica (its members), like a volumeClaimTemplate.</summary>
 internal static class VolumeBackupCommand
 {
     private static readonly string[] Actions = ["--rm", "--show", "--cancel"];
@@ -124,8 +125,8 @@ internal static class VolumeBackupCommand
             : null;
         if (restore is [_, ..])
             await cli.Api.RequireBackupFeatureAsync("--restore-command", ct);
-        // The manager keeps a stored command that the request omits. A command inherited from the policy of a slot
-        // template is not stored for this volume, so it must be sent.
+        // The manager keeps a stored command that the request omits. If the old policy has another name, the volume
+        // only inherits it from its slot template. No command is stored for the volume then, so it must be sent.
         if (consistency == "command" && old.Volume != volume)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         return new BackupPolicyDto

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
 /// Like <c>kubectl delete</c>. An applied object, one that <c>apply</c> has created, is identified by its origin label,
-/// <c>Kind/name</c>. The command plans all namespaces, then deploys the plans, and then reports each object.
+/// <c>Kind/name</c>. The command makes a plan for each existing namespace, deploys the plans, and reports each object.
 /// </summary>
 internal static class DeleteCommand
 {
@@ -51,7 +51,7 @@ internal static class DeleteCommand
         foreach (var group in groups.Distinct().GroupBy(pair => pair.Ns, pair => pair.Name))
             deletions.Add(await PlanAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
         await AppliedNamespace.DeployAsync(
-            [.. deletions.Select(obj => obj.Change).OfType<AppliedNamespace>()], dryRunSuffix is not null, ct);
+            [.. deletions.Select(deletion => deletion.Plan).OfType<AppliedNamespace>()], dryRunSuffix is not null, ct);
         return await FinishAllAsync(cli, targets, deletions, dryRunSuffix, ct);
     }
 
@@ -60,7 +60,7 @@ internal static class DeleteCommand
     {
         var exitCode = ExitCode.Ok;
         foreach (var deletion in deletions)
-            foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace)) // namespaces last
+            foreach (var name in deletion.Requested.OrderBy(name => name.Kind == KubeKind.Namespace)) // namespaces last
                 try
                 {
                     await FinishAsync(cli, targets, deletion, name, dryRunSuffix, ct);
@@ -68,7 +68,7 @@ internal static class DeleteCommand
                 catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
                 {
                     await cli.Out.FlushAsync(ct);
-                    (deletion.Change is null ? cli : targets.In(deletion.Ns)).Hints.Apply(e).WriteTo(cli.Error);
+                    (deletion.NamespaceExists ? targets.In(deletion.Ns) : cli).Hints.Apply(e).WriteTo(cli.Error);
                     exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
                 }
         return exitCode;
@@ -76,29 +76,29 @@ internal static class DeleteCommand
 
     /// <param name="onlyApplied">true with -f, because manifests do not say which stack they were deployed as</param>
     private static async Task<Deletion> PlanAsync(
-        TargetNamespaces targets, string ns, IReadOnlyList<KubeName> names, bool onlyApplied, CancellationToken ct)
+        TargetNamespaces targets, string ns, IReadOnlyList<KubeName> requested, bool onlyApplied, CancellationToken ct)
     {
         if (!targets.Exists(ns))
-            return new Deletion(ns, names, [], null);
-        var state = await targets.ReadStateAsync(ns, isDefined: false, ct);
+            return new Deletion(ns, requested, Existing: [], Plan: null);
+        var state = await targets.ReadStateAsync(ns, isDefined: false, ct); // no manifest creates the namespace
         var origins = AppliedNamespace.OriginsIn(state);
-        var applied = names.Where(name => origins.Contains(name.Origin)).ToList();
-        // Match only the name that "get" shows. Stacks can share a manifest name, so a repeated command that matched
-        // that name could delete another stack's object.
-        var notApplied = onlyApplied ? [] : names.Except(applied).ToList();
+        var applied = requested.Where(name => origins.Contains(name.Origin)).ToList();
+        // Other objects are found by the name that "get" shows, not by their name in a manifest. Several stacks can use
+        // the same manifest, so repeating the command would otherwise delete the next stack's object.
+        var notApplied = onlyApplied ? [] : requested.Except(applied).ToList();
         var workloads = state.Services.Select(service => new KubeWorkload(service))
             .Where(workload => notApplied.Contains(workload.Name)).ToList();
-        var serviceNames = state.Names.Where(name => notApplied.Contains(NameOf(name))).ToList();
-        var change = await AppliedNamespace.PreviewDeleteAsync(
+        var kubeServices = state.Names.Where(kubeService => notApplied.Contains(NameOf(kubeService))).ToList();
+        var plan = await AppliedNamespace.PreviewDeleteAsync(
             targets, ns, state, [.. applied.Select(name => name.Origin)], ct);
-        change.AlsoRemove([.. workloads.Select(workload => workload.Service)], serviceNames);
-        return new Deletion(ns, names,
+        plan.AlsoRemove([.. workloads.Select(workload => workload.Service)], kubeServices);
+        return new Deletion(ns, requested, Existing:
         [
-            .. applied, .. workloads.Select(workload => workload.Name), .. serviceNames.Select(NameOf),
-            .. names.Where(name => name.Kind == KubeKind.Namespace),
-        ], change);
+            .. applied, .. workloads.Select(workload => workload.Name), .. kubeServices.Select(NameOf),
+            .. requested.Where(name => name.Kind == KubeKind.Namespace),
+        ], plan);
 
-        static KubeName NameOf(ServiceNameDto name) => new(KubeKind.Service, name.Spec.Name!);
+        static KubeName NameOf(ServiceNameDto kubeService) => new(KubeKind.Service, kubeService.Spec.Name!);
     }
 
     /// <summary>Reports one object. Also deletes a workload's pod or a namespace, which plans do not cover.</summary>
@@ -106,14 +106,14 @@ internal static class DeleteCommand
         Invocation cli, TargetNamespaces targets, Deletion deletion, KubeName name, string? dryRunSuffix,
         CancellationToken ct)
     {
-        var (isFound, hasNamespace) = (deletion.Existing.Contains(name), deletion.Change is not null);
-        if (!isFound && name.Kind == KubeKind.Pod && hasNamespace && !cli.Has(KubectlFlags.Files))
+        var isFound = deletion.Existing.Contains(name);
+        if (!isFound && name.Kind == KubeKind.Pod && deletion.NamespaceExists && !cli.Has(KubectlFlags.Files))
             isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRunSuffix is not null, ct);
-        var dataNote = name.Kind == KubeKind.Claim && hasNamespace
+        var dataNote = name.Kind == KubeKind.Claim && deletion.NamespaceExists
             ? await KeptVolumeNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
             : null;
         if (!isFound && !cli.IsOn(IgnoreMissing))
-            throw name.NotFound(dataNote ?? HintFor(name, deletion.Change?.State ?? new StackState()));
+            throw name.NotFound(dataNote ?? HintFor(name, deletion.Plan?.State ?? new StackState()));
         if (isFound && name.Kind == KubeKind.Namespace && dryRunSuffix is null)
             await RemoveNamespaceAsync(targets, name.Name, ct);
         if (isFound)
@@ -177,7 +177,9 @@ internal static class DeleteCommand
         }, ct);
     }
 
-    /// <param name="Change">null if the namespace does not exist</param>
     private sealed record Deletion(
-        string Ns, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Existing, AppliedNamespace? Change);
+        string Ns, IReadOnlyList<KubeName> Requested, IReadOnlyList<KubeName> Existing, AppliedNamespace? Plan)
+    {
+        public bool NamespaceExists => Plan is not null;
+    }
 }

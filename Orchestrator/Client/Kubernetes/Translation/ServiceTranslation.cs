@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <param name="Target">null if <c>targetPort</c> is a name that no selected workload defines</param>
 internal sealed record ServicePort(Field Field, string? Name, string Protocol, uint Port, uint? Target);
 
-/// <summary>Translates a Kubernetes Service into its swarmnet counterpart, which is called a "service name".</summary>
+/// <summary>Translates a Kubernetes Service into the equivalent object, a <see cref="PlannedServiceName"/>.</summary>
 internal sealed class ServiceTranslation
 {
     private const int MaxNameLength = 63;
@@ -29,7 +29,7 @@ internal sealed class ServiceTranslation
             spec.Error("at least one port is required");
         Backends = isExternal ? [] : ServiceBackends.Select(spec["selector"], set);
         Ports = isExternal ? [] : [.. spec["ports"].Items.Select(ResolvePort)];
-        Name = new PlannedServiceName(NameSpecOf(set, isExternal, isHeadless), source.Root.Location);
+        Name = new PlannedServiceName(TranslateSpec(set, isExternal, isHeadless), source.Root.Location);
         if (ServiceNameRules.ProblemOf(Name.Spec) is { } problem)
             spec.Error(problem);
     }
@@ -40,12 +40,14 @@ internal sealed class ServiceTranslation
 
     public ServicePort[] Ports { get; }
 
+    /// <summary>The translated Service: a DNS name, its ports and its backends.</summary>
     public PlannedServiceName Name { get; }
 
-    /// <summary>The port name that routes a published port to one pod; null unless one pod is selected.</summary>
-    public string? SlotPortName => Backends is [var backend] ? SlotTargets.PortNameOf(BackendNameOf(backend)) : null;
+    /// <summary>If the Service selects one StatefulSet pod: the name, such as <c>swarmnet.slot=2</c>, that makes a
+    /// published port route to only that replica. Otherwise null.</summary>
+    public string? SlotPortName => Backends is [var backend] ? SlotTargets.PortNameOf(BackendOf(backend)) : null;
 
-    private ServiceNameSpecDto NameSpecOf(ObjectSet set, bool isExternal, bool isHeadless)
+    private ServiceNameSpecDto TranslateSpec(ObjectSet set, bool isExternal, bool isHeadless)
     {
         // An empty port map forwards every port, so a Service with no resolvable target port must get no backends.
         var hasOnlyClosedPorts = Ports.Length > 0 && !isHeadless && Ports.All(port => port.Target is null);
@@ -55,7 +57,7 @@ internal sealed class ServiceTranslation
             DnsName = Source.Name,
             Labels = set.LabelsOf(Source),
             Network = ObjectSet.Network,
-            Services = hasOnlyClosedPorts ? [] : [.. Backends.Select(BackendNameOf)],
+            Services = hasOnlyClosedPorts ? [] : [.. Backends.Select(BackendOf)],
             Ports = [.. Ports.Where(port => port.Target is not null || Backends.Length == 0).Select(ToDto)],
             Headless = isHeadless,
             PublishNotReady = Source.Spec["publishNotReadyAddresses"].IsTrue
@@ -68,7 +70,8 @@ internal sealed class ServiceTranslation
     private static ServiceNamePortDto ToDto(ServicePort port) =>
         new() { Name = port.Name, Protocol = port.Protocol, Port = port.Port, TargetPort = port.Target ?? port.Port };
 
-    private string BackendNameOf(Workload backend) =>
+    /// <returns><c>db</c> for all replicas of a service, or <c>db.2</c> for one. Slots count from 1.</returns>
+    private string BackendOf(Workload backend) =>
         backend.Source.Kind == "StatefulSet" && ServiceBackends.OrdinalOf(Source.Spec["selector"]) is { } ordinal
             ? SlotTargets.Entry(backend.ServiceName, ordinal + 1)
             : backend.ServiceName;

@@ -43,7 +43,7 @@ internal sealed class NodeLoad
 
     public LoadPredictor Predictor { get; } = new();
 
-    /// <summary>The usage before the placements of the current scheduling run.</summary>
+    /// <summary>The predicted usage before the placements of the current scheduling cycle.</summary>
     public LoadVector Baseline { get; set; }
 
     /// <summary>The usage including those placements.</summary>
@@ -51,15 +51,16 @@ internal sealed class NodeLoad
 
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
 
-    /// <summary>Uses the lower of the prediction and the latest sample, so that neither a spike nor an estimate causes
-    /// a task to be moved.</summary>
-    public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Predictor.LowMargin - Predictor.Estimated);
+    /// <summary>The low estimate: the lower of the smoothed and the latest usage, without the guessed usage of services
+    /// that have no samples. Neither a spike nor a guess should cause a task to be moved.</summary>
+    public long LowScoreWith(LoadVector added) => LowScoreOf(Used + added);
 
-    /// <inheritdoc cref="LowScoreWith"/>
-    public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Predictor.LowMargin - Predictor.Estimated);
+    public long LowScoreWithout(LoadVector removed) => LowScoreOf(Used - removed);
 
-    /// <summary>Uses the higher of the prediction and the latest sample.</summary>
+    /// <summary>The high estimate: the higher of the smoothed and the latest usage.</summary>
     public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Predictor.HighMargin);
+
+    private long LowScoreOf(LoadVector used) => ScoreOf(used - Predictor.LowMargin - Predictor.Estimated);
 
     private long ScoreOf(LoadVector used)
     {
@@ -70,10 +71,9 @@ internal sealed class NodeLoad
         return (long)((Full * Math.Min(1e9, busiest + (OthersWeight * (cpu + memory + network - busiest)))) + 0.5);
     }
 
-    /// <summary>
-    /// Usage cannot be measured above 100%, so a saturated node whose usage is scaled down would attract tasks forever.
-    /// The result is therefore at least 4 * share - 3, which rises from 0 at 75% usage to 1 at 100%.
-    /// </summary>
-    private static double Weighted(double share, double weight) =>
-        weight == 0 ? 0 : Math.Max(share * weight, Math.Min(share, (4 * share) - 3));
+    /// <summary>Applies a weight to a resource's utilization. With a small weight, a saturated node would never score
+    /// as full, and would attract tasks forever. So the result has a floor that rises from 0 at 75% utilization to 1 at
+    /// 100%, and equals the utilization above that.</summary>
+    private static double Weighted(double utilization, double weight) =>
+        weight == 0 ? 0 : Math.Max(utilization * weight, Math.Min(utilization, (4 * utilization) - 3));
 }

@@ -1,91 +1,88 @@
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>Places a group of identical tasks that use the network or volumes of another service's tasks, like Docker's
-/// <c>--network container:</c> and <c>--volumes-from</c>. The tasks that they depend on are called sources.</summary>
-/// <remarks>A dependent task needs a node with a source for every dependency, and picks the source with the fewest
-/// dependents. If all sources on a node have reached <see cref="Sources.MaxDependents"/>, the node is used only when no
-/// other source is still waiting to be scheduled.</remarks>
+/// <c>--network container:</c> and <c>--volumes-from</c>.</summary>
+/// <remarks>A dependent task needs a node that runs a task of every dependency, and picks the one with the fewest
+/// dependents. A dependency's task is full at <see cref="Sources.MaxDependents"/>. A node that has only full ones is
+/// rejected while the dependency has unscheduled tasks, because those will make room.</remarks>
 internal sealed class GroupDependencies
 {
     private readonly ImmutableArray<Sources> _dependencies;
     private readonly Dictionary<TaskId, int> _dependentCounts = [];
 
-    /// <param name="own">the existing tasks of the group's service and revision, except those being stopped</param>
-    public GroupDependencies(IEnumerable<Sources> all, IEnumerable<ServiceTask> own)
+    /// <param name="existing">the tasks of the group's service and revision, except those being stopped</param>
+    public GroupDependencies(IEnumerable<Sources> dependencies, IEnumerable<ServiceTask> existing)
     {
-        _dependencies = [.. all];
-        foreach (var task in own)
-            CountDependent(task.Allocation?.Shared ?? []);
+        _dependencies = [.. dependencies];
+        foreach (var task in existing)
+            CountDependent(task.Allocation?.Shared ?? []); // the tasks whose network or volumes it uses
     }
 
-    private GroupDependencies() => _dependencies = [];
-
-    public static GroupDependencies None { get; } = new();
+    public static GroupDependencies None { get; } = new([], []);
 
     public bool IsEmpty => _dependencies.IsEmpty;
 
-    /// <summary>The nodes with a source for the first dependency. No other node is eligible.</summary>
+    /// <summary>The nodes that run a task of the first dependency. No other node is eligible.</summary>
     public IEnumerable<int> NodesOfFirst() => _dependencies.IsEmpty ? [] : _dependencies[0].ByNode.Keys;
 
     public bool AreMet(Candidate candidate) => FirstUnmet(candidate) is null;
 
-    /// <summary>The first dependency with no usable source on the node, or null.</summary>
     public Sources? FirstUnmet(Candidate candidate)
     {
-        foreach (var sources in _dependencies)
-            if (sources.On(candidate).Count == 0 || (sources.HasUnassigned && IsFull(candidate, sources)))
-                return sources;
+        foreach (var dependency in _dependencies)
+            if (dependency.On(candidate).Count == 0 || (dependency.HasUnassigned && IsFull(candidate, dependency)))
+                return dependency;
         return null;
     }
 
-    /// <summary>Whether, for some dependency, every source on the node has its maximum of dependents.</summary>
+    /// <summary>Whether some dependency has only full tasks on the node.</summary>
     public bool IsFull(Candidate candidate)
     {
-        foreach (var sources in _dependencies)
-            if (IsFull(candidate, sources))
+        foreach (var dependency in _dependencies)
+            if (IsFull(candidate, dependency))
                 return true;
         return false;
     }
 
-    /// <summary>The group's tasks per source on the node, rounded down.</summary>
+    /// <summary>The group's tasks per task of the scarcest dependency on the node, rounded down.</summary>
     /// <param name="tasks">the group's task count on the node</param>
     public int Load(Candidate candidate, int tasks)
     {
         if (tasks == 0 || _dependencies.IsEmpty)
             return tasks;
         var fewest = int.MaxValue;
-        foreach (var sources in _dependencies)
-            fewest = Math.Min(fewest, sources.On(candidate).Count);
+        foreach (var dependency in _dependencies)
+            fewest = Math.Min(fewest, dependency.On(candidate).Count);
         return fewest == 0 ? tasks : tasks / fewest;
     }
 
-    /// <summary>Chooses and records one source per dependency for the next task on the node.</summary>
+    /// <summary>Chooses and records one task of each dependency, for the group's next task on the node.</summary>
     public ImmutableArray<SharedTask> Choose(Candidate candidate)
     {
         if (_dependencies.IsEmpty)
             return [];
         ImmutableArray<SharedTask> chosen =
         [
-            .. _dependencies.Select(sources => new SharedTask
+            .. _dependencies.Select(dependency => new SharedTask
             {
-                Service = sources.Dependency.Service,
-                TaskId = sources.On(candidate).MinBy(task => SourceRank(task, sources))!.Id,
+                Service = dependency.Dependency.Service,
+                TaskId = dependency.On(candidate).MinBy(task => RankOf(task, dependency))!.Id,
             }),
         ];
         CountDependent(chosen);
         return chosen;
     }
 
-    /// <summary>Lower is better. Avoids sources that are full, evicted, outdated or failing, in that order.</summary>
-    private (bool IsFull, bool IsEvicted, bool IsOutdated, bool IsFailing, int Count, int Slot, string Id) SourceRank(
-        ServiceTask task, Sources sources) => (
-        DependentsOf(task) >= sources.MaxDependents, task.Eviction is not null,
-        task.Revision != sources.Service!.TemplateRevision,
+    /// <summary>Lower is better. Avoids tasks that are full, evicted, outdated or failing, in that order.</summary>
+    private (bool IsFull, bool IsEvicted, bool IsOutdated, bool IsFailing, int Count, int Slot, string Id) RankOf(
+        ServiceTask task, Sources dependency) => (
+        DependentsOf(task) >= dependency.MaxDependents, task.Eviction is not null,
+        task.Revision != dependency.Service!.TemplateRevision,
         task is { Restart.Failures: > 0, Status.State: < TaskState.Running },
         DependentsOf(task), task.Slot, task.Id.Value);
 
-    private bool IsFull(Candidate candidate, Sources sources) =>
-        sources.On(candidate).TrueForAll(task => DependentsOf(task) >= sources.MaxDependents);
+    private bool IsFull(Candidate candidate, Sources dependency) =>
+        dependency.On(candidate).TrueForAll(task => DependentsOf(task) >= dependency.MaxDependents);
 
     private int DependentsOf(ServiceTask task) => _dependentCounts.GetValueOrDefault(task.Id);
 
@@ -96,13 +93,13 @@ internal sealed class GroupDependencies
     }
 }
 
-/// <summary>The tasks of the service that one dependency refers to.</summary>
+/// <summary>One dependency, with the tasks of the service that it refers to.</summary>
 /// <param name="Service">null if no such service exists</param>
 internal sealed record Sources(Dependency Dependency, Service? Service)
 {
     private static readonly List<ServiceTask> NoTasks = [];
 
-    /// <summary>The dependents per source in an even distribution, rounded up.</summary>
+    /// <summary>The dependents per task in an even distribution, rounded up.</summary>
     public int MaxDependents { get; init; }
 
     public bool HasUnassigned { get; init; }

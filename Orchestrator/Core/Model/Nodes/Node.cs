@@ -105,7 +105,6 @@ public sealed record NodeDescription
     /// <summary>Why the runtime cannot start tasks now; empty when it can. Such a node gets no new tasks.</summary>
     [Key(7)] public string RuntimeError { get; init; } = "";
 
-    /// <summary>Version of swarmnet.</summary>
     [Key(8)] public string DaemonVersion { get; init; } = "";
 
     /// <summary>Images that are present: ids, and references with and without their tags.</summary>
@@ -138,7 +137,7 @@ public enum AgentCapabilities
     /// <summary>Provides secrets and configs; otherwise tasks would start without them.</summary>
     TaskFiles = 2,
 
-    /// <summary>Expands templates with conditions; otherwise such a task fails.</summary>
+    /// <summary>Expands Go templates that contain conditionals; otherwise such a task fails.</summary>
     Conditions = 4,
 
     /// <summary>Runs probes, and stops exclusive tasks when isolated. Released with <see cref="Conditions"/>.</summary>
@@ -147,7 +146,6 @@ public enum AgentCapabilities
     /// <summary>Verifies, reports and removes volumes.</summary>
     Volumes = 8,
 
-    /// <summary>Applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
     NoNewPrivileges = 512,
 
     /// <summary>Its DNS server supports <see cref="ServiceOptions.PublishNotReady"/>.</summary>
@@ -159,7 +157,6 @@ public enum AgentCapabilities
     /// <summary>Separates the volumes and networks of namespaces, and applies the whole security context.</summary>
     MultiTenancy = 4096,
 
-    /// <summary>Follows <see cref="TrustSettings"/>.</summary>
     CaRotation = 2048,
 
     /// <summary>The daemon's settings allow <see cref="ServiceOptions.Privileged"/>.</summary>
@@ -177,13 +174,12 @@ public enum AgentCapabilities
     /// <summary>Runs init containers and sidecars, and supports scratch volumes and secrets as variables.</summary>
     Pods = 131072,
 
-    /// <summary>Resolves and balances service names.</summary>
+    /// <summary>Provides DNS and load balancing for service name objects, which are like Kubernetes Services.</summary>
     ServiceNames = 262144,
 
     /// <summary>Moves, backs up and restores volumes.</summary>
     VolumeTransfers = 524288,
 
-    /// <summary>Sends a <see cref="UsageReport"/> periodically.</summary>
     UsageReports = 1048576,
 
     /// <summary>Its proxy queues requests for services that are scaled to zero.</summary>
@@ -261,6 +257,7 @@ public enum NodeConditions
     /// <summary>Unreachable for so long that it has stopped its exclusive tasks, which must never run twice.</summary>
     Fenced = 2,
 
-    /// <summary>The host closed the session, so exclusive tasks may run there without a daemon to stop them.</summary>
+    /// <summary>The host closed the session, so the daemon has exited while the host stayed up. The node cannot fence
+    /// itself: its exclusive tasks may still be running.</summary>
     NoDaemon = 4,
 }

@@ -54,18 +54,23 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             BackupRequests.VolumeName(_ns, name);
         var old = StoredPolicy;
         var settings = BackupRequests.Settings(WithStoredCommandDefaults(dto), name);
-        if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false })
+        if (settings is { DumpsOneReplica: true } or { RestoreCommand.IsEmpty: false }) // needs version 0.4 managers
             ClusterFormat.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
         var stack = dto.Stack is { Length: > 0 } declared ? ValidateStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
         Authorize(settings.Repository);
-        RequireCanStore(old);
+        if (old is null
+            && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPoliciesPerNamespace)
+            throw ApiException.Conflict($"the limit of {MaxPoliciesPerNamespace} backup policies is reached");
+        if (old is not null && old.Namespace != _ns)
+            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
+                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
         var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
         var policy = new BackupPolicy
         {
             Volume = name, Namespace = _ns, Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
-            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : CommandAccessOf(dto, settings) },
+            Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : AuthorAccess(dto, settings) },
             Stack = stack, Schedule = cron, TimeZone = zone,
             IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack), // existed before a stack declared it
             ScheduleSetAt = keepsSchedule ? old!.ScheduleSetAt : _now,
@@ -78,16 +83,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return [old is null ? Change.Create(policy) : Change.Update(policy), .. secretsUnchanged];
     }
 
-    private void RequireCanStore(BackupPolicy? old)
-    {
-        if (old is null
-            && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPoliciesPerNamespace)
-            throw ApiException.Conflict($"the limit of {MaxPoliciesPerNamespace} backup policies is reached");
-        if (old is not null && old.Namespace != _ns)
-            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
-                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
-    }
-
     /// <summary>Also cancels the policy's backups and deletes their history. Existing snapshots are kept.</summary>
     public IEnumerable<Change> RemovePolicy()
     {
@@ -97,7 +92,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return _catalog.Remove(policy);
     }
 
-    /// <param name="acceptsData">the user confirms that the current data supersedes that of earlier snapshots</param>
+    /// <param name="acceptsData">overrides the data loss check, for a volume that was emptied or replaced</param>
     /// <returns>one run per volume; a manual run that has not reached its Saving phase is reused</returns>
     public BackupRun[] Start(bool acceptsData)
     {
@@ -136,13 +131,13 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         {
             Command = dto.Command ?? stored.Command,
             RestoreCommand = dto.RestoreCommand ?? stored.RestoreCommand,
-            Members = dto.Members ?? (stored.DumpsOneReplica ? "one" : "all"),
+            Members = dto.Members ?? (stored.DumpsOneReplica ? "one" : "all"), // which replicas to dump
         };
     }
 
-    /// <summary>The host permissions and service accounts that a task may have for the policy's commands to run in it.
-    /// If different callers set the dump and restore commands, this is the intersection of their access.</summary>
-    private ImmutableArray<string> CommandAccessOf(BackupPolicyDto dto, BackupSettings settings)
+    /// <summary>A policy's commands must not run with more privileges than their author has. Returns the host
+    /// permissions and service accounts that the author may use; for two authors, those that both may use.</summary>
+    private ImmutableArray<string> AuthorAccess(BackupPolicyDto dto, BackupSettings settings)
     {
         // An unchanged command is authorized too, because the caller decides where its output goes.
         var access = CommandAuthorization.Authorize(manager, state, name);
@@ -157,6 +152,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return storedAccess.Contains(BackupSettings.AnyAccess) ? access : [.. storedAccess.Intersect(access)];
     }
 
+    /// <summary>Checks a policy that a stack declares, in a Compose file or on a PersistentVolumeClaim.</summary>
     private string ValidateStack(string stack)
     {
         ClusterFormat.Require(manager, Formats.DataSafety, "backup policies in stacks and claims");

@@ -28,7 +28,12 @@ internal static class NetworkWrites
         };
         await manager.CommitAsync(state =>
         {
-            RequireUnique(state, spec);
+            if (state.NetworkNamed(spec.Name) is not null)
+                throw ApiException.Conflict($"network with name {spec.Name} already exists");
+            if (spec.Ingress && state.Networks.Values.FirstOrDefault(other => other.Spec.Ingress) is { } ingress)
+                throw ApiException.Conflict($"ingress network ({ingress.Id}) is already present: {ingress.Spec.Name}. "
+                    + "Remove it first; that is possible while no service publishes ports through the routing mesh",
+                    ErrorCodes.InUse);
             var cluster = state.Cluster ?? throw ApiException.Unavailable("the cluster is not set up yet");
             if (!Subnets.TryAllocate(state, network, out var allocated, out var problem))
                 throw ApiException.Bad(problem);
@@ -64,25 +69,17 @@ internal static class NetworkWrites
         }
     }
 
-    private static void RequireUnique(StateSnapshot state, NetworkSpec spec)
-    {
-        if (state.NetworkNamed(spec.Name) is not null)
-            throw ApiException.Conflict($"network with name {spec.Name} already exists");
-        if (spec.Ingress && state.Networks.Values.FirstOrDefault(network => network.Spec.Ingress) is { } ingress)
-            throw ApiException.Conflict($"ingress network ({ingress.Id}) is already present: {ingress.Spec.Name}. "
-                + "Remove it first; that is possible while no service publishes ports through the routing mesh",
-                ErrorCodes.InUse);
-    }
-
     /// <summary>Whether only standalone containers use the network. One may have just been detached, because its node
     /// reports that only after the Docker engine has responded to the client.</summary>
     private static bool MayBeDetaching(StateSnapshot state, NetworkId network) =>
         NetworkUsers.IncludingUpdates(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
 
-    /// <summary>Whether the network's only users are shutting down, and are not all on lost nodes.</summary>
+    /// <summary>Whether waiting can free the network: its only users are terminating tasks, or removed services that
+    /// stop after their dependents. Tasks on lost nodes are not worth waiting for.</summary>
     private static bool AreUsersStopping(StateSnapshot state, NetworkId network)
     {
         var users = NetworkUsers.Of(state, network);
+        // Names are the objects that correspond to Kubernetes Services.
         return users is { Services.IsEmpty: true, Containers.IsEmpty: true, Names.IsEmpty: true }
             && users.Tasks.All(task => IsTerminating(state, task))
             && (!users.Removed.IsEmpty || users.Tasks.Any(task => !IsNodeLost(state, task)));
@@ -110,13 +107,14 @@ internal static class NetworkWrites
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
                 + $"{Name(publisher)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
-        var users = NetworkUsers.IncludingUpdates(state, network.Id);
-        var lost = NetworkUsers.Of(state.AllNamespaces, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
-        var listedTasks = users.Services.IsEmpty ? users.Tasks.Except(lost) : [];
+        var users = NetworkUsers.IncludingUpdates(state, network.Id); // an unfinished update may still need it
+        var abandoned = NetworkUsers.Of(state.AllNamespaces, network.Id).Tasks
+            .Where(task => IsAbandoned(state, task)).ToArray();
+        var listedTasks = users.Services.IsEmpty ? users.Tasks.Except(abandoned) : [];
         string[] inUse =
         [
             .. users.Services.Select(service => $"service {Name(service)}"),
-            .. users.Removed.Select(last => $"the removed service {last.Spec.Name}, which stops after its dependents"),
+            .. users.Removed.Select(gone => $"the removed service {gone.Spec.Name}, which stops after its dependents"),
             .. users.Names.Select(name => $"service name {name.Spec.Name}"),
             .. users.Containers.Select(user => $"a container on node {NodeName(state, user.NodeId)}"),
             .. listedTasks.Select(task => $"task {state.NameOf(task)} on node {NodeName(state, task.NodeId)}"),
@@ -125,14 +123,14 @@ internal static class NetworkWrites
             throw ApiException.Bad(
                 $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MaxListed))}"
                 + (inUse.Length > MaxListed ? $" and {inUse.Length - MaxListed} more" : ""), ErrorCodes.InUse);
-        return lost.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
+        return abandoned.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
     }
 
     private static bool IsUsedByOtherNamespace(StateSnapshot state, SwarmNetwork network)
     {
         var users = NetworkUsers.IncludingUpdates(state, network.Id);
         var specs = users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
-            .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(last => last.Spec));
+            .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(gone => gone.Spec));
         return specs.Any(spec => spec.Namespace != network.Namespace)
             || users.Names.Any(name => name.Namespace != network.Namespace);
     }

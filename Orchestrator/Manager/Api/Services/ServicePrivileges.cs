@@ -8,9 +8,9 @@ namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>Prevents privilege escalation. To control a service (change it or exec into it), a caller must hold the
 /// host permissions that the service needs, such as for bind mounts, and those of its service account.</summary>
-/// <remarks>The checks extend to linked services. A "dependent" uses the volumes or network of a "source", as with
-/// Docker's <c>--volumes-from</c> or <c>--network container:</c>. A spec's restrictions record the host permissions
-/// that its author lacked.</remarks>
+/// <remarks>The checks extend to linked services: a dependent uses the volumes or network of its dependency, as with
+/// Docker's <c>--volumes-from</c> or <c>--network container:</c>. A spec also stores restrictions, such as "no host
+/// volumes", for permissions that its author lacked. The scheduler and agents enforce them on new tasks.</remarks>
 internal static class ServicePrivileges
 {
     /// <summary>Skips these checks. Only the administrator and deploy webhooks have this permission. A webhook's
@@ -32,7 +32,7 @@ internal static class ServicePrivileges
                 case { Kind: ChangeKind.Delete, Table: Table.Services }:
                     RequireControl(manager, state, state.Services[change.Key]);
                     break;
-                case { Value: DeployWebhook webhook, BaseVersion: 0 }: // BasedOn is 0 for a creation
+                case { Value: DeployWebhook webhook, BaseVersion: 0 }: // BaseVersion is 0 for a creation
                     RequireControl(manager, state, state.Service(webhook.ServiceId)!, withFinishedTasks: true);
                     break;
                 case { Value: SwarmNetwork network, BaseVersion: 0 } when HostPermissions.Of(network.Spec) is { } need:
@@ -59,7 +59,8 @@ internal static class ServicePrivileges
         // The task may have ended, or may outlive its service.
         var owner = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         RequireControl(manager, state, owner);
-        Require(manager.Caller, owner.Spec, TransitiveAccess.HostAccessOnNode(state, task), $"service {owner.Spec.Name}");
+        var nodeAccess = TransitiveAccess.HostAccessOnNode(state, task);
+        Require(manager.Caller, owner.Spec, nodeAccess, $"service {owner.Spec.Name}");
         if (state.Service(task.ServiceId) is { } service)
             RequireControl(manager, state, service);
     }
@@ -70,31 +71,28 @@ internal static class ServicePrivileges
     {
         var old = state.Service(next.Id);
         changes = WithPrecondition(changes, AccountPrecondition(state, old, next));
-        var isChecked = !manager.Caller.Has(SkipChecks);
+        var skipsChecks = manager.Caller.Has(SkipChecks);
         var callerRestrictions =
-            isChecked ? AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace)) : 0;
+            skipsChecks ? 0 : AuthorRestrictions.Of(manager.Caller, Namespaces.FromStored(next.Namespace));
+        // The spec keeps its earlier restrictions, except the one on volumes if the mounts are replaced. It also gets
+        // the caller's, unless the write only scales the service.
         var restrictions = AuthorRestrictions.After(callerRestrictions, old?.Spec, next.Spec);
-        // Once access control is set up, even a caller that skips the checks must not give a dependent new access.
-        var hasChecks = isChecked || state.Access is not null;
-        if (hasChecks && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
+        // With access control set up, CheckDependents applies even to a caller that skips the permission checks.
+        var hasAccessControl = state.Access is not null;
+        if ((!skipsChecks || hasAccessControl) && (old is not null || !IsUnprivileged(state, next, manager.TlsPort)))
         {
-            RequireControlOfBoth(manager, state, old, next, imposed: restrictions & callerRestrictions);
-            changes = WithPrecondition(changes, AdmitSharing(manager, state, old, next, callerRestrictions));
+            if (old is not null)
+                RequireControl(manager, state, old);
+            RequireControl(manager, state, next);
+            // A new restriction could block an idle job's next run, so require what the job's finished tasks needed.
+            var imposedByCaller = restrictions & callerRestrictions;
+            if (old is not null && !old.Spec.Restrictions.HasFlag(imposedByCaller))
+                RequireControl(manager, state, old, withFinishedTasks: true);
+            changes = WithPrecondition(changes, CheckDependents(manager, state, old, next, callerRestrictions));
         }
         return restrictions == next.Spec.Restrictions
             ? changes
             : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
-    }
-
-    private static void RequireControlOfBoth(
-        ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions imposed)
-    {
-        if (old is not null)
-            RequireControl(manager, state, old);
-        RequireControl(manager, state, next);
-        // A new restriction could keep an idle job from running, so check the access that its finished tasks needed.
-        if (old is not null && (imposed & ~old.Spec.Restrictions) != HostRestrictions.None)
-            RequireControl(manager, state, old, withFinishedTasks: true);
     }
 
     private static ImmutableArray<Change> WithPrecondition(ImmutableArray<Change> changes, Change? precondition) =>
@@ -102,10 +100,11 @@ internal static class ServicePrivileges
             ? changes.Add(added)
             : changes;
 
-    /// <summary>Rejects a write that gives an untrusted dependent new access. No precondition can require the absence
-    /// of a dependent or source, so a no-op update of the access settings serializes concurrent writes.</summary>
-    /// <returns>that update; null if it is not needed</returns>
-    private static Change? AdmitSharing(
+    /// <summary>Rejects a write whose new privileges an untrusted dependent would inherit.</summary>
+    /// <remarks>Two writes can race: one adds privileges to a service, and the other adds a restricted dependent to it.
+    /// Neither sees the other. So both include a no-op update of the access settings, and one must retry.</remarks>
+    /// <returns>that update; null if the write is of neither kind, or without access control</returns>
+    private static Change? CheckDependents(
         ManagerContext manager, StateSnapshot state, Service? old, Service next, HostRestrictions callerRestrictions)
     {
         if (state.Access is not { } access)
@@ -113,7 +112,7 @@ internal static class ServicePrivileges
         var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
         if (gainsAccess)
             RequireTrustedDependents(manager.Caller, state, next);
-        return gainsAccess || (callerRestrictions != HostRestrictions.None && AddsSource(old, next))
+        return gainsAccess || (callerRestrictions != HostRestrictions.None && AddsRestrictedLink(old, next))
             ? Change.Update(access)
             : null;
     }
@@ -131,16 +130,15 @@ internal static class ServicePrivileges
         return null;
     }
 
-    /// <summary>Fast path: most new services need no permission and share nothing.</summary>
+    /// <summary>Fast path: most new services need no permission, and have no dependency or dependent.</summary>
     private static bool IsUnprivileged(StateSnapshot state, Service created, int? apiPort) =>
         ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
         && !state.IndexEntries.StartingWith(IndexKey.OnSharedService(created.Namespace, created.Spec.Name)).Any()
         && !HostPermissions.Of(created.Spec, state, apiPort).Any();
 
-    /// <summary>Whether the write adds a source, or keeps one on a service that had no restrictions before. A
-    /// concurrent write to that source would not see this restricted dependent yet.</summary>
-    private static bool AddsSource(Service? old, Service next) => Dependencies.Of(next.Spec).Any(source =>
-        old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(source));
+    /// <summary>For a restricted caller: whether a dependency is new, or the dependent is newly restricted.</summary>
+    private static bool AddsRestrictedLink(Service? old, Service next) => Dependencies.Of(next.Spec).Any(link =>
+        old is null || old.Spec.Restrictions == HostRestrictions.None || !Dependencies.Of(old.Spec).Contains(link));
 
     private static ImmutableArray<Change> WithSpec(ImmutableArray<Change> changes, ServiceId id, ServiceSpec spec) =>
         ImmutableArray.CreateRange(changes, change => change.Value switch
@@ -152,15 +150,15 @@ internal static class ServicePrivileges
         });
 
     /// <summary>Requires the permissions of the service and of all linked services. Links count in both directions,
-    /// because a source controls the files and traffic of its dependents.</summary>
+    /// because a dependency controls the files and traffic of its dependents.</summary>
     public static void RequireControl(
         ManagerContext manager, StateSnapshot state, Service service, bool withFinishedTasks = false)
     {
         var caller = manager.Caller;
         if (caller.Has(SkipChecks))
             return;
-        var group = TransitiveAccess.TransitiveClosure(service, linked =>
-            TransitiveAccess.SharedServicesOf(state, linked).Concat(TransitiveAccess.DependentServicesOf(state, linked)));
+        var group = TransitiveAccess.TransitiveClosure(service, linked => TransitiveAccess
+            .SharedServicesOf(state, linked).Concat(TransitiveAccess.DependentServicesOf(state, linked)));
         foreach (var linked in group)
         {
             var subject = $"service {linked.Spec.Name}"
@@ -202,12 +200,12 @@ internal static class ServicePrivileges
             select access;
     }
 
-    /// <summary>Rejects untrusted dependents, which would inherit the service's new access without any check.</summary>
+    /// <summary>A dependent is untrusted if it has restrictions, unless the caller wrote all its revisions.</summary>
     private static void RequireTrustedDependents(Caller caller, StateSnapshot state, Service service)
     {
-        var group = TransitiveAccess.TransitiveClosure(service, source => TransitiveAccess.DependentServicesOf(state, source));
-        // A restricted dependent is trusted only if the caller wrote all its revisions.
-        foreach (var dependent in group.Skip(1))
+        var dependents = TransitiveAccess.TransitiveClosure(
+            service, linked => TransitiveAccess.DependentServicesOf(state, linked)).Skip(1); // skips the service itself
+        foreach (var dependent in dependents)
             if (TransitiveAccess.SpecsInUse(state, dependent).Any(spec => spec.Restrictions != HostRestrictions.None)
                 && (ulong)state.RevisionsOf(dependent.Id).Count(stored => stored.Author == caller.Name)
                     != dependent.Revision)

@@ -22,7 +22,7 @@ internal static class VolumeWarnings
         if (old is not null && spec.Mode.Replicas < old.Spec.Mode.Replicas)
             foreach (var warning in OfRestoresInProgress(state, old))
                 yield return warning;
-        // A service that mounts files of its project folder is pinned to the node that has them.
+        // A service with relative bind mounts is pinned to the node that has the files, like a node affinity.
         if (HostPathPins.Of(state, spec) is { IsConfirmed: true } pin && state.Node(pin.NodeId) is { } node
             && !NodeEligibility.Allows(node, spec))
         {
@@ -45,9 +45,10 @@ internal static class VolumeWarnings
 
     private static IEnumerable<string> OfNamedVolumes(StateSnapshot state, ServiceSpec spec, Service? old)
     {
+        // Name templates are expanded as for the first replica. A new service has no ID yet.
         foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(use => use.Name))
         {
-            var oldMount = old?.Spec.Template.AllMounts().FirstOrDefault(
+            var oldMount = old?.Spec.Template.AllMounts().FirstOrDefault( // a scratch volume is like an emptyDir
                 other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
             if (WhereOptionsDiffer(state, name, mount, oldMount) is { } where)
                 yield return VolumeDrivers.OptionsIgnored(EngineNames.DisplayName(name), where);
@@ -63,10 +64,11 @@ internal static class VolumeWarnings
         }
     }
 
+    /// <summary>Warns that a scale-down waits for tasks that are restoring a database dump into a volume.</summary>
     private static IEnumerable<string> OfRestoresInProgress(StateSnapshot state, Service service) =>
         state.TasksOf(service.Id).Values.Select(task => VolumeLocks.DumpTargetOf(state, task)).OfType<Volume>()
-            .Select(copy => $"{VolumeLocks.ReasonOf(copy)}, so its task stops only after the restore. To cancel the "
-                + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(copy.Name)}").Distinct();
+            .Select(dest => $"{VolumeLocks.ReasonOf(dest)}, so its task stops only after the restore. To cancel the "
+                + $"restore: swarmnet volume backup --cancel {EngineNames.Arguments(dest.Name)}").Distinct();
 
     /// <returns>where the volume exists with other driver options than the mount's, as "on node X"; or null</returns>
     private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? oldMount)
@@ -96,9 +98,10 @@ internal static class VolumeWarnings
             : nodes.FirstOrDefault()?.Description.Hostname;
     }
 
-    private static string SharingWarning(StateSnapshot state, string key, string name)
+    private static string SharingWarning(StateSnapshot state, string qualifiedName, string name)
     {
-        var pinned = state.Volumes.StartingWith($"{key}/").FirstOrDefault(pair => pair.Value.IsBound).Value;
+        // Volume records are keyed by NAME/NODE/...; a bound one pins its tasks, like a local PersistentVolume.
+        var pinned = state.Volumes.StartingWith($"{qualifiedName}/").FirstOrDefault(pair => pair.Value.IsBound).Value;
         var problem = pinned is not null && !VolumeFailover.IsClusterDefault(state)
             ? $"volume {name} is on node {pinned.Hostname}: all replicas run there and write to the same files"
             : $"volume {name} is local: replicas on one node share its files, and other nodes get separate copies";

@@ -4,10 +4,8 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>
-/// The routing data that the leader sends to nodes, like EndpointSlices, and the state that it was derived from. Each
-/// object is reduced to a <c>Routed</c> record with the fields that nodes need. Pure.
-/// </summary>
+/// <summary>The endpoints that the leader sends to nodes, like EndpointSlices, and the state that they were derived
+/// from. Each object is reduced to a <c>Routed</c> record with the fields that nodes need. Pure.</summary>
 internal sealed record RouteTable
 {
     private static readonly RouteTable Empty = new();
@@ -23,7 +21,7 @@ internal sealed record RouteTable
     /// <summary>Incremented whenever <see cref="Routes"/> changes.</summary>
     public ulong Version { get; private init; }
 
-    /// <summary>The domains that are moving between services, by service id.</summary>
+    /// <summary>The services between which ingress hostnames are moving, by service ID.</summary>
     public SortedMap<DomainCutover> Cutovers { get; private init; } = SortedMap<DomainCutover>.Empty;
 
     /// <summary>The networks that each node's tasks are on, by node ID.</summary>
@@ -41,36 +39,35 @@ internal sealed record RouteTable
         return joined.IsEmpty ? Attachable : Attachable.IsEmpty ? joined : [.. Attachable.Union(joined)];
     }
 
-    /// <summary>Whether the task of a removed service still serves its domains, until a new owner takes them.</summary>
+    /// <summary>Whether a removed service's task still serves its hostnames, until another service has them.</summary>
     public bool ServesDuringCutover(TaskId id) => !Cutovers.IsEmpty && State.Task(id) is { ServiceId: var service }
         && State.Service(service) is null
         && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { IsReady: true };
 
     /// <summary>Builds the table for a later state. The cost is proportional to the changes.</summary>
-    /// <param name="now">null disables handovers</param>
+    /// <param name="now">null disables cutovers</param>
     public RouteTable After(StateSnapshot state, DateTimeOffset? now = null)
     {
-        var changes = new RouteChanges(State, state);
-        var networks = Update(Routes.Networks, changes.Networks, id => ToRouted(state.Network(new(id))));
-        changes.AddServices(Routes.Gateway.AffectedBy(State, state));
-        changes.AddServices(Cutovers.Keys); // a handover can end without a change to its service
+        var changes = new RouteChanges(State, state); // the IDs of the objects whose rows must be rebuilt
+        var networks = UpdateRows(Routes.Networks, changes.Networks, id => ToRouted(state.Network(new(id))));
+
+        changes.AddServices(Routes.Gateway.AffectedBy(State, state)); // Routes.Gateway configures the ingress proxy
+        changes.AddServices(Cutovers.Keys); // a cutover can end without a change to its service
         var cutovers = now is null ? Empty.Cutovers : DomainCutover.After(this, changes.Services, state, now.Value);
-        var services = Update(Routes.Services, changes.Services, id => cutovers.TryGetValue(id, out var cutover)
-            ? ServiceRoutes.DuringCutover(
-                cutover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
-            : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id)));
+        var services = UpdateRows(Routes.Services, changes.Services, EndpointsOf);
+
         var routes = new Routes
         {
             DataPort = state.Cluster?.Spec.DataPort ?? Defaults.DataPort,
-            Nodes = Update(Routes.Nodes, changes.Nodes, id => ToRouted(state.Node(new(id)))),
+            Nodes = UpdateRows(Routes.Nodes, changes.Nodes, id => ToRouted(state.Node(new(id)))),
             Networks = networks,
             Services = services,
             ServicesByNetwork = IndexByNetwork(services),
             Gateway = Routes.Gateway.WithServices(state, Routes.Services, services)
                 .WithNodes(State, state, changes.Nodes),
-            Containers = Update(
+            Containers = UpdateRows(
                 Routes.Containers, changes.Containers, id => ToRouted(state, state.Containers.GetValueOrDefault(id))),
-            Names = Update(
+            Names = UpdateRows(
                 Routes.Names, changes.Names, id => ToRouted(state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
         var isSame = routes.AreSameAs(Routes);
@@ -85,9 +82,14 @@ internal sealed record RouteTable
                 ? Attachable
                 : [.. networks.Values.Where(network => network.Attachable).Select(network => network.Id)],
         };
+
+        ServiceRoutes? EndpointsOf(string id) => cutovers.TryGetValue(id, out var cutover)
+            ? ServiceRoutes.DuringCutover(
+                cutover, state, new(id), Routes.Services.GetValueOrDefault(id, ServiceRoutes.None))
+            : ServiceRoutes.Of(state, new(id), Routes.Services.GetValueOrDefault(id));
     }
 
-    private static SortedMap<T> Update<T>(
+    private static SortedMap<T> UpdateRows<T>(
         SortedMap<T> rows, IReadOnlyCollection<string> changed, Func<string, T?> rowOf)
         where T : class
     {
@@ -146,6 +148,7 @@ internal sealed record RouteTable
             .Where(joined => !NodeNetworks.Has(joined.Network)).Select(joined => new NetworkId(joined.Network))
             .Concat(task.Addresses.Select(address => address.Network));
 
+    /// <returns>null also for a node that has not been assigned its overlay number yet</returns>
     private static RoutedNode? ToRouted(Node? node) => node is null or { Number: 0 } ? null : new RoutedNode
     {
         Number = node.Number,

@@ -3,10 +3,11 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// Schedules the TCP resets of idle connections to removed tasks. An idle client notices nothing, so it is provoked
-/// into sending a challenge ACK (RFC 5961), which is then answered with a reset. Does no I/O.
-/// </summary>
+/// <summary>Schedules the TCP resets of idle connections to removed tasks. An idle client notices nothing, so it is
+/// provoked into sending a challenge ACK (RFC 5961). The node's firewall answers that ACK with a reset if it knows that
+/// the connection is dead. Other connections are probed too, because the task's host may have rebooted.</summary>
+/// <remarks>A connection gets up to <see cref="Attempts"/> challenges. A dead one is then dropped from the schedule,
+/// and the caller deletes its conntrack entry. Any other stays, so that it is not probed again. Does no I/O.</remarks>
 /// <param name="delay">a task that returns within this time keeps its idle connections</param>
 internal sealed class ResetSchedule(TimeSpan delay)
 {
@@ -17,16 +18,17 @@ internal sealed class ResetSchedule(TimeSpan delay)
 
     private Dictionary<(IPEndPoint Server, IPEndPoint Client), Entry> _entries = [];
 
+    /// <summary>Whether a challenge remains to be sent, or a dead connection remains to be dropped.</summary>
     internal bool IsPending => _entries.Values.Any(entry => entry.WillReset || entry.Sent < Attempts);
 
     internal IEnumerable<IPAddress> Servers => _entries.Keys.Select(key => key.Server.Address);
 
     internal bool Contains(Flow flow) => _entries.ContainsKey(KeyOf(flow));
 
-    /// <param name="flows">open connections to tasks that are or were removed; all others are forgotten</param>
-    /// <param name="willReset">whether the router resets the connection when its client sends</param>
+    /// <param name="flows">the open connections to track; any others are dropped from the schedule</param>
+    /// <param name="willReset">whether the connection is known to be dead, so that the firewall resets it</param>
     /// <param name="now">the time of a monotonic clock</param>
-    /// <returns>the connections whose clients to provoke now</returns>
+    /// <returns>the connections whose clients to challenge now</returns>
     internal List<Flow> Advance(IEnumerable<Flow> flows, Func<Flow, bool> willReset, TimeSpan now)
     {
         var before = _entries;
@@ -36,7 +38,7 @@ internal sealed class ResetSchedule(TimeSpan delay)
         {
             if (!before.TryGetValue(KeyOf(flow), out var entry) || entry.WillReset != willReset(flow))
                 entry = new Entry(willReset(flow), now + delay, Sent: 0);
-            // A connection that the router has marked as refused gets its first attempt without the delay.
+            // A connection that is marked for an immediate reset gets its first challenge without the delay.
             var isDue = now >= entry.DueAt || (flow.Mark == RouterRules.ResetMark && entry.Sent == 0);
             if (isDue && entry.Sent < Attempts)
             {
@@ -44,7 +46,7 @@ internal sealed class ResetSchedule(TimeSpan delay)
                 entry = entry with { DueAt = now + Interval, Sent = entry.Sent + 1 };
             }
             else if (isDue && entry.WillReset)
-                continue; // no attempt is left: the caller deletes the conntrack entry of a forgotten connection
+                continue; // no attempt is left, so drop it
             _entries[KeyOf(flow)] = entry;
         }
         return due;

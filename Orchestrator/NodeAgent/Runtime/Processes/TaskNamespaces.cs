@@ -7,11 +7,11 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Starts a task's program in its own Linux namespaces. The shim is the process that supervises the task. Only a
-/// temporary thread of it enters the namespaces, so the shim keeps the host's mounts and network, and the network
-/// namespace ends with the task. An owner is a task whose network this one shares (<c>--network container:X</c>).
-/// </summary>
+/// <summary>Starts a task's program in its own Linux namespaces. The shim is the process that supervises the task. Only
+/// a temporary thread of it enters the namespaces, so the shim keeps the host's mounts and network, and the network
+/// namespace ends with the task.</summary>
+/// <remarks><see cref="SandboxKind"/> is the network mode. In Docker's terms, Attached is an overlay network, Isolated
+/// is <c>none</c>, and Shared is <c>container:X</c>, where task X is the owner of the network.</remarks>
 internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 {
     private const int StackBytes = 256 << 10;
@@ -41,7 +41,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     {
         if (plan.Kind == SandboxKind.Shared)
             Owner()?.RestoreFiles(pid);
-        if (plan.Kind is not (SandboxKind.Attached or SandboxKind.Isolated)) // only these have their own network namespace
+        if (plan.Kind is not (SandboxKind.Attached or SandboxKind.Isolated)) // no network namespace of its own
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
@@ -72,7 +72,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
     /// <exception cref="Win32Exception">from <paramref name="spawn"/></exception>
     internal int? Run(Func<int> spawn)
     {
-        if (plan.IsHost)
+        if (plan.IsHost) // the host's network and no mounts, so no namespace is needed
             return spawn();
         int? pid = null;
         RunOnNewThread(() =>
@@ -111,7 +111,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         try
         {
             if (plan.Kind == SandboxKind.Shared)
-                return TryJoinOwnerNetwork();
+                return TryEnterOwnerNetwork();
             IsolateMounts();
             if (plan.Kind == SandboxKind.Host)
                 return true;
@@ -171,7 +171,7 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         return count == 1;
     }
 
-    private bool TryJoinOwnerNetwork()
+    private bool TryEnterOwnerNetwork()
     {
         var owner = RunRecord.Load(TaskDirectory.SiblingOf(directory, plan.Owner).RunFile);
         if (owner is not { IsTaskAlive: true })
