@@ -24,12 +24,13 @@ internal static partial class MixedEncodings
         return FileBom().Replace(text.ToString(), "");
     }
 
-    /// <summary>The length of the leading UTF-16 text. Appended UTF-8 can start only after the last NUL.</summary>
+    /// <summary>The length of the chunk's leading UTF-16 text. An ASCII character in UTF-16 has a NUL byte, and UTF-8
+    /// text has none, so an appended UTF-8 file can start only after the last NUL.</summary>
     private static int Utf16Length(ReadOnlySpan<byte> chunk)
     {
         if (chunk is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]))
             return 0;
-        var tail = (chunk.LastIndexOf((byte)0) + 2) & ~1; // the end of the 16-bit unit with the last NUL
+        var tail = (chunk.LastIndexOf((byte)0) + 2) / 2 * 2; // the end of the 16-bit unit with the last NUL
         if (tail >= chunk.Length)
             return chunk.Length;
         var endsWithLineFeed = chunk[..tail] is [.., (byte)'\n', 0] or [.., 0, (byte)'\n'];
@@ -40,7 +41,7 @@ internal static partial class MixedEncodings
         return starts.FirstOrDefault(start => start.Index % 2 == 0) is { } first ? tail + first.Index : chunk.Length;
     }
 
-    /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, because two characters can mimic a BOM.</summary>
+    /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, as FF FE can also span two characters.</summary>
     [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")]
     private static partial Regex Utf16Start();
 
@@ -48,7 +49,8 @@ internal static partial class MixedEncodings
     [GeneratedRegex(@"(?=\xEF\xBB\xBF|[\r\n]{0,4}(?:---|apiVersion:|kind:|# [ -~]{2}|\{\s{0,16}""[a-z])|\n\z)")]
     private static partial Regex Utf8Start();
 
-    /// <summary>A file's BOM. One after indentation or an opening quote belongs to an embedded value.</summary>
+    /// <summary>A file's BOM: at the start of a line, or directly before the start of a manifest. The lookbehind
+    /// excludes a BOM after indentation or an opening quote, which belongs to an embedded value.</summary>
     [GeneratedRegex(
         @"^\uFEFF+|\uFEFF(?<!^ +.|: ?[""'].)(?=---|apiVersion:|kind:|metadata:|[#{\r\n])", RegexOptions.Multiline)]
     private static partial Regex FileBom();

@@ -10,9 +10,9 @@ internal static class DataLossCheck
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
         var isInGroup = run.Group.Length > 0; // a consistency group: several volumes are backed up together
-        var nodeChecksGroups = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
-        // AcceptsData: the user has confirmed that the current data supersedes the earlier snapshots.
-        if (run.AcceptsData || run.LineageId != copy.LineageId || (isInGroup && !nodeChecksGroups))
+        var agentSupportsGroups = node?.Description.Capabilities.HasFlag(AgentCapabilities.SafeRestores) == true;
+        // The lineage ID changes when a volume is reset. AcceptsData: the user has confirmed the current data as valid.
+        if (run.AcceptsData || run.LineageId != copy.LineageId || (isInGroup && !agentSupportsGroups))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
             .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
@@ -22,7 +22,7 @@ internal static class DataLossCheck
         return WithSizeCheck(WithAgeCheck(request, run, copy, last), last, isInGroup);
     }
 
-    /// <summary>The data counts as wiped if all files were created after the last run. The check is skipped where new
+    /// <summary>The data counts as wiped if all files were created after <c>HadDataAt</c>. This is skipped where new
     /// files are normal: after a volume move, and in a database replica, which may resync from its peers.</summary>
     private static ResticStreamRequest WithAgeCheck(
         ResticStreamRequest request, BackupRun run, Volume copy, BackupRun last)
@@ -35,8 +35,8 @@ internal static class DataLossCheck
 
     private static ResticStreamRequest WithSizeCheck(ResticStreamRequest request, BackupRun last, bool isInGroup)
     {
-        // In a group, new files count as a wipe only if the size has also halved. Otherwise, a cache that is rebuilt at
-        // every start would fail the backup of the whole group.
+        // In a file backup, the agent runs the age check only if the files total less than MinDumpBytes. A group needs
+        // that limit, because a cache that is rebuilt at every start would otherwise fail the whole group's backup.
         if (isInGroup)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
         // A dump of under half the last size is rejected, even after a change of the command, which may fail silently.
@@ -45,7 +45,7 @@ internal static class DataLossCheck
     }
 
     /// <summary>Detects the wipe of a single-file database, such as SQLite: the size drops below a tenth. Returns 0
-    /// (no check) after a dump, and for small volumes, whose size varies too much.</summary>
+    /// (no check) after a dump (a run with a command), and for small volumes, whose size varies too much.</summary>
     private static long MinFileBytesAfter(BackupRun last) =>
         last.Settings.Command.IsEmpty && last.BytesDone >= 64 * 1024 ? last.BytesDone / 10 : 0;
 }

@@ -4,10 +4,11 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Describes the side effects of restoring a volume from files or from a database dump. Pure.</summary>
+/// <summary>Describes the side effects of restoring a volume from files or from a database dump. A "copy" is the
+/// volume's instance on one node. A restore usually writes a new copy, and keeps the old one as stale. Pure.</summary>
 public static class RestoreEffects
 {
-    /// <summary>The other volumes of the same tasks, which the restore may replace too.</summary>
+    /// <summary>The same tasks' other volumes. A file restore includes those saved in the same cold backup.</summary>
     public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
         run.SkipsSiblingVolumes || !run.Settings.Command.IsEmpty || state.Format < Formats.DataSafety
             ? []
@@ -22,8 +23,8 @@ public static class RestoreEffects
 
     public static IEnumerable<string> RisksOf(StateSnapshot state, BackupRun run)
     {
-        var overwritesWithDump = run is { Settings.Command.IsEmpty: false, LoadsIntoNewVolume: false };
-        if (overwritesWithDump)
+        var isDump = !run.Settings.Command.IsEmpty; // a backup of files has no command
+        if (isDump && !run.LoadsIntoNewVolume)
         {
             var policy = new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume);
             yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
@@ -45,17 +46,18 @@ public static class RestoreEffects
                 yield return warning;
     }
 
-    /// <summary>The risks of loading a dump into a node's new copy of the volume, replacing the present one.</summary>
-    private static IEnumerable<string> DumpLoadRisks(StateSnapshot state, BackupRun run, Volume present, Node target)
+    /// <summary>The risks of loading a dump into a new Docker volume, which replaces the old one.</summary>
+    private static IEnumerable<string> DumpLoadRisks(StateSnapshot state, BackupRun run, Volume old, Node target)
     {
-        var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService;
-        if (dropsFiles && state.Node(present.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(present))
+        var dropsFiles = !run.CopiesFiles && !run.UsesTemporaryService; // only unmounted volumes use one
+        if (dropsFiles && state.Node(old.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(old))
             yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
-        if (LoadReadiness.WriterOf(state, present) is { } writer && UsesHostNetwork(state.SpecOf(writer), target))
-            yield return $"task {state.NameOf(writer)} may listen on the address of node "
+        if (LoadReadiness.WriterOf(state, old) is { } dbTask && UsesHostNetwork(state.SpecOf(dbTask), target))
+            yield return $"task {state.NameOf(dbTask)} may listen on the address of node "
                 + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
     }
 
     private static bool UsesHostNetwork(ServiceSpec spec, Node node) =>
-        !node.Description.RunsContainers || spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
+        !node.Description.RunsContainers // the node runs tasks as host processes
+        || spec.Template.Networks.Any(attachment => attachment.Network == NodeNetworks.Host);
 }

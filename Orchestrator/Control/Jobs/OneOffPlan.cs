@@ -7,7 +7,8 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>The temporary job that runs the command of <c>exec --new</c>, like <c>docker compose run</c>. It has a
-/// service's main container, files and networks, but none of its DNS names, ports, routes and probes. Pure.</summary>
+/// service's main container, files and networks, but none of its DNS names, ports, routes and probes. Its "data" is
+/// the volumes and the host paths that it mounts read-write, except for system paths. Pure.</summary>
 /// <param name="Warning">about the data that the command shares with the service; null if it shares none</param>
 public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
 {
@@ -25,7 +26,7 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     /// <summary>The fields of templates that differ for each task.</summary>
     private static readonly string[] PerTaskFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];
 
-    /// <summary>Other writers of its data wait while this job has a task.</summary>
+    /// <summary>The job locks its data: tasks that would also write there do not start while it has a task.</summary>
     public bool IsExclusive => Spec.Labels.ContainsKey(OneOffLabels.Exclusive);
 
     /// <param name="sourceTask">the task whose slot and node are used; null if the service has none</param>
@@ -51,7 +52,6 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return WithSharedData(state, spec, source, now);
     }
 
-    /// <summary>The tasks of other services that may write to the job's data.</summary>
     public IEnumerable<ServiceTask> OtherWriters(StateSnapshot state) => WritableDataOf(Spec)
         .SelectMany(mount => WriterGate.WritersOf(state, Spec.Namespace, mount))
         .Where(task => state.SpecOf(task).Name != Spec.Name);
@@ -150,14 +150,14 @@ public sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     {
         var source = service.Spec;
         var placement = (source.Template.Placement ?? new()) with { MaxReplicasPerNode = 0 };
-        // The scheduler follows a volume that is bound to one node, also when it moves.
-        // Host paths and per-node volumes need a node constraint.
+        // The scheduler already follows a volume that exists on one node only ("bound"), also when the volume moves.
         if (VolumeMounts.Of(source, service.Id, sourceTask?.Slot ?? 1)
             .Any(mount => CurrentCopies.Of(state, mount.Name) is [{ IsBound: true }]))
             return placement;
-        var usesTaskNode = sourceTask is { Desired: <= TaskState.Complete }
-            ? source.Template.HasMounts()
-            : HostPathPins.HostPathsOf(source).Any();
+        // Other data needs a constraint: to the node that the service's host paths pin it to, or else to the task's.
+        // An active task's node is used for any mount, and a stopped task's node only for host paths.
+        var isTaskActive = sourceTask is { Desired: <= TaskState.Complete };
+        var usesTaskNode = isTaskActive ? source.Template.HasMounts() : HostPathPins.HostPathsOf(source).Any();
         var node = HostPathPins.Of(state, source)?.NodeId ?? (usesTaskNode ? sourceTask?.NodeId : null);
         return node is null ? placement : placement with { Constraints = [$"node.id=={node}"] };
     }

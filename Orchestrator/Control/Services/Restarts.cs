@@ -22,8 +22,8 @@ public static class Restarts
     public static RestartPolicy? PolicyFor(StateSnapshot state, ServiceTask task) =>
         (state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task)).Template.Restart;
 
-    /// <summary>The desired state to display. It is Shutdown for a task that will not be restarted, unless it is a
-    /// completed job task. Such a task keeps its slot and its stored desired state.</summary>
+    /// <summary>The desired state to display: Shutdown for a task that will not be restarted, unless it has reached its
+    /// target state, which is Complete for a job. The stored desired state stays, so the task keeps its slot.</summary>
     public static TaskState DesiredOf(StateSnapshot state, ServiceTask task) =>
         task.Status.State != task.TargetState && IsFinal(state, task) ? TaskState.Shutdown : task.Desired;
 
@@ -31,7 +31,7 @@ public static class Restarts
     public static RestartRecord? Next(ServiceTask ended, RestartPolicy? policy)
     {
         var condition = policy?.Condition ?? RestartCondition.Any;
-        var isJob = ended.Run > 0;
+        var isJob = ended.Run > 0; // the runs of a job are numbered from 1
         if (isJob && condition == RestartCondition.Any)
             condition = RestartCondition.OnFailure; // a job must be able to complete
         var succeeded = ended.Status.State == TaskState.Complete;
@@ -53,9 +53,10 @@ public static class Restarts
         {
             Replaces = ended.Id,
             NotBefore = end + wait,
-            Failures = failures, // consecutive ones, for the backoff
-            Attempts = attempts.Add(end),
-            Failed = isJob ? (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1 : 0, // the total in this job run
+            Failures = failures, // consecutive failures, for the backoff
+            Attempts = attempts.Add(end), // restart times, for the policy's MaxAttempts
+            // The slot's total failures in this job run. Status.Restarts counts the container's in-place restarts.
+            Failed = isJob ? (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1 : 0,
         };
     }
 
@@ -82,10 +83,8 @@ public static class Restarts
     private static bool HasWindowedLimit(RestartPolicy? policy) =>
         policy is { MaxAttempts: > 0, Window: { } window } && window > TimeSpan.Zero;
 
-    /// <summary>
-    /// The first restart waits exactly the configured delay. Consecutive failures double it up to a cap, with jitter.
-    /// The jitter is derived from the task's ID, so that the decision is repeatable.
-    /// </summary>
+    /// <summary>The first restart waits exactly the configured delay. Consecutive failures double it up to a cap, with
+    /// jitter. The jitter is derived from the task's ID, so that the decision is repeatable.</summary>
     private static TimeSpan DelayAfterFailure(TimeSpan delay, int failures, TaskId ended)
     {
         if (failures == 1)

@@ -4,16 +4,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Retains the secrets and configs that a deployment prunes, for as long as a rollback of the stack may need
-/// them. "File" means a secret or a config. Each state argument is scoped to the stack's namespace. Pure.</summary>
+/// <summary>When a deployment prunes a secret or config (a "file"), keeps a copy of it as a <see cref="PrunedFile"/>
+/// for as long as a rollback of the stack may need it. Each state is scoped to the stack's namespace. Pure.</summary>
 public static class StackRetention
 {
-    /// <summary>The retained versions of one file must fit into a Raft log entry of 8 MiB.</summary>
+    /// <summary>The copies of one file's versions must fit into a Raft log entry of 8 MiB.</summary>
     private const int MaxPrunedBytes = 7 * 1024 * 1024;
 
     /// <summary>Copies the versions that a rollback may need, before a deployment prunes them.</summary>
     /// <param name="versions">the versions of one secret or config, newest first</param>
-    public static IEnumerable<Change> Retain(StateSnapshot state, IReadOnlyList<SecretOrConfig> versions, DateTimeOffset now)
+    public static IEnumerable<Change> Retain(
+        StateSnapshot state, IReadOnlyList<SecretOrConfig> versions, DateTimeOffset now)
     {
         if (StackObjects.StackOf(versions[0]) is not { } stack)
             yield break;
@@ -34,7 +35,7 @@ public static class StackRetention
         }
     }
 
-    /// <summary>Removing a secret or config also deletes the retained versions with the same name.</summary>
+    /// <summary>Removing a secret or config also deletes the kept copies with the same name.</summary>
     public static IEnumerable<Change> DeleteRetained(StateSnapshot state, SecretOrConfig file) =>
         state.All(StoredKinds.PrunedFiles).Values
             .Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
@@ -43,17 +44,17 @@ public static class StackRetention
     public static PrunedFile? FindRetained(StateSnapshot state, string stack, FileId id) =>
         state.All(StoredKinds.PrunedFiles).GetValueOrDefault(StackRevision.PrefixOf(state.Scope!, stack) + id.Value);
 
-    /// <summary>The files that the revision lists, except those that the same deployment pruned afterwards.</summary>
+    /// <summary>References to the files that existed after the revision's deployment had finished pruning.</summary>
     public static IEnumerable<RecordedFile> FilesOf(StateSnapshot state, StackRevision revision) =>
         revision.Files.Where(file => FindRetained(state, revision.Stack, file.Id)?.PrunedIn != revision.Number);
 
-    /// <summary>Deletes these revisions, and the versions of files that only they needed.</summary>
+    /// <summary>Deletes these revisions, and the file versions that only a rollback to one of them needed.</summary>
     public static IEnumerable<Change> Delete(StateSnapshot state, string stack, IReadOnlyList<StackRevision> revisions)
     {
         if (revisions.Count == 0)
             return [];
-        var needed = new StackRevisions(state, stack).All.Except(revisions).SelectMany(InUse.FilesOf);
-        var released = revisions.SelectMany(InUse.FilesOf).Except(needed).ToList();
+        var stillNeeded = new StackRevisions(state, stack).All.Except(revisions).SelectMany(InUse.FilesOf);
+        var released = revisions.SelectMany(InUse.FilesOf).Except(stillNeeded).ToList();
         return
         [
             .. revisions.Select(Change.Delete),
@@ -74,8 +75,8 @@ public static class StackRetention
         foreach (var stack in stacks)
         {
             var history = new StackRevisions(state, stack);
-            // Keep the history while a client is still deploying, or if these changes retain a file for a rollback.
-            if (history.Newest is not { IsUnfinished: false } || changes.Any(change => change.Value is PrunedFile))
+            var isEmptyOrDeploying = history.Newest is null or { IsUnfinished: true };
+            if (isEmptyOrDeploying || changes.Any(change => change.Value is PrunedFile)) // a rollback needs that file
                 continue;
             if (new StackObjects(state, stack).All.All(value => deletedKeys.Contains(value.Key)))
                 changes = changes.AddRange(

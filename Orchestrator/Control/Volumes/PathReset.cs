@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Volumes;
 
 /// <summary>Implements <c>volume reset</c> for a bind-mounted host path and all paths below it. A service that mounts
 /// such a path is pinned to the node that has the files, like a required node affinity. The pin is stored in the
-/// service's <see cref="PlacementRecord"/>. Each method returns the changed records. Pure.</summary>
+/// <see cref="PlacementRecord"/> that has the service's name. Each method returns the changed records. Pure.</summary>
 /// <param name="state">the cluster state, scoped to the namespace</param>
 /// <param name="path">a normalized host path</param>
 public sealed class PathReset(StateSnapshot state, string ns, string path, DateTimeOffset now)
@@ -14,21 +14,22 @@ public sealed class PathReset(StateSnapshot state, string ns, string path, DateT
     /// <summary>Pins the services that mount the path to the node, including those that are not pinned yet.</summary>
     public List<PlacementRecord> PinTo(Node node)
     {
-        var all = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), record => record.Key).ToList();
-        var matching = RecordsWithPath(all);
-        // Pins on several nodes mean that each node has its own data. If some are unavailable, change only their pins.
-        var isOnSeveralNodes = matching.DistinctBy(record => record.Pin!.NodeId).Count() > 1;
-        if (isOnSeveralNodes && matching.Exists(IsNodeUnavailable))
-            matching = matching.FindAll(IsNodeUnavailable);
-        var records = HostPathPins.WithRecordsSharingData(matching, all); // services that share data move together
-        foreach (var service in records.Select(record => state.ServiceNamed(record.DisplayName)).OfType<Service>())
+        var allPinned = NewPins(node).UnionBy(HostPathPins.RecordsIn(state, ns), record => record.Key).ToList();
+        var selected = RecordsWithPath(allPinned);
+        // Pins on several nodes mean that each node has its own data. If some of those nodes are unavailable, only
+        // their services move, so that the other services keep their data.
+        var isOnSeveralNodes = selected.DistinctBy(record => record.Pin!.NodeId).Count() > 1;
+        if (isOnSeveralNodes && selected.Exists(IsNodeUnavailable))
+            selected = selected.FindAll(IsNodeUnavailable);
+        var moving = HostPathPins.WithRecordsSharingData(selected, allPinned); // services that share data move together
+        foreach (var service in moving.Select(record => state.ServiceNamed(record.DisplayName)).OfType<Service>())
             RequireStopped(service, node);
-        return records.ConvertAll(record => record with { Pin = record.Pin!.ConfirmedOn(node) });
+        return moving.ConvertAll(record => record with { Pin = record.Pin!.ConfirmedOn(node) }); // as the user's choice
 
         bool IsNodeUnavailable(PlacementRecord record) => VolumeFailover.IsLost(state.Node(record.Pin!.NodeId));
     }
 
-    /// <summary>Removes the path from the pins of removed services. The next deployment pins it again.</summary>
+    /// <summary>Unpins a path of removed services, and forgets where they ran. A deployment pins it again.</summary>
     public List<PlacementRecord> Unpin()
     {
         var records = RecordsWithPath(HostPathPins.RecordsIn(state, ns));

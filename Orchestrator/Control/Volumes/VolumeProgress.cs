@@ -3,7 +3,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Updates the record of a node's copy of a volume when tasks report their statuses. The update is part of the
+/// <summary>Updates <see cref="Volume"/> records from task statuses. Each record is one node's copy of a named volume,
+/// and its <c>Slots</c> name the replicas whose data it holds, such as <c>db.1</c>. The update is part of the
 /// transaction that stores the statuses, as an ended task may be deleted before a controller sees it. Pure.</summary>
 public static class VolumeProgress
 {
@@ -12,42 +13,42 @@ public static class VolumeProgress
     {
         if (state.Format < Formats.Volumes)
             return [];
-        var changeSet = new VolumeChangeSet(state, now);
+        var volumes = new VolumeChangeSet(state, now);
         var neverCreated = new HashSet<TaskId>();
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
-                ApplyStatus(state, changeSet, task, mount, neverCreated);
+                ApplyStatus(state, volumes, task, mount, neverCreated);
         // A backup, restore or move locks a volume and stops its tasks. The lock is broken if one of them resumes.
         var resumed = reported.Where(Suspensions.HasResumed);
         foreach (var copy in resumed.SelectMany(task => Suspensions.CopiesOf(state, task)))
-            if (changeSet.ActiveOn(copy.Name, copy.NodeId)
-                is { Lock: { StopsTasks: true, IsBroken: false } volumeLock } locked)
-                changeSet.Put(locked with { Lock = volumeLock with { IsBroken = true } });
-        return changeSet.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now));
+            if (volumes.ActiveOn(copy.Name, copy.NodeId) is { Lock: { StopsTasks: true, IsBroken: false } held } locked)
+                volumes.Put(locked with { Lock = held with { IsBroken = true } });
+        return volumes.Changes.Concat(PlacementRecords.AfterStatuses(state, reported, now)); // where each replica ran
     }
 
     /// <param name="neverCreated">collects the tasks that have ended without creating their volume</param>
     private static void ApplyStatus(
-        StateSnapshot state, VolumeChangeSet changeSet, ServiceTask task, VolumeMount mount, HashSet<TaskId> neverCreated)
+        StateSnapshot state, VolumeChangeSet volumes, ServiceTask task, VolumeMount mount, HashSet<TaskId> neverCreated)
     {
         var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
-        if (changeSet.ActiveOn(mount.Name, task.NodeId!.Value) is not { } volume)
+        if (volumes.ActiveOn(mount.Name, task.NodeId!.Value) is not { } copy)
         {
-            // The task was placed just before the cluster began to track volumes, so the record is created now.
-            if (hasStarted && changeSet.CopiesOf(mount.Name).All(copy => copy.IsActive))
-                VolumeAdoption.Adopt(state, changeSet, task, mount);
+            // The task was placed just before the cluster began to track volumes, so its copy is recorded now.
+            // A copy that is stale or being removed, on any node, shows that the volume is tracked already.
+            if (hasStarted && volumes.CopiesOf(mount.Name).All(other => other.IsActive))
+                VolumeAdoption.Adopt(state, volumes, task, mount);
             return;
         }
-        if (!volume.IsCreated && HasCreatedContainer(task))
-            volume = changeSet.Put(volume with { IsCreated = true });
-        if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
-            CompleteFailover(state, changeSet, volume, slot);
-        if (volume.IsCreated || DumpLoads.IsLoading(volume) || !IsRejectedOrShutDown(task))
-            return;
-        // Delete the record of a volume that was never created. Otherwise a wrong image would pin the service here.
+        if (!copy.IsCreated && HasCreatedContainer(task)) // Docker creates the volume with the container
+            copy = volumes.Put(copy with { IsCreated = true });
+        if (hasStarted && VolumeMounts.SlotOf(state, task) is { } replica && !copy.Slots.Contains(replica))
+            CompleteFailover(state, volumes, copy, replica);
+        if (copy.IsCreated || DumpLoads.IsLoading(copy) || !IsRejectedOrShutDown(task))
+            return; // the Docker volume exists, a database dump is being loaded into it, or the task may yet create it
+        // Delete the record if all its tasks ended without creating it. Otherwise a wrong image would pin the service.
         neverCreated.Add(task.Id);
-        if (VolumeMounts.TasksOn(state, volume).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
-            changeSet.Delete(volume);
+        if (VolumeMounts.TasksOn(state, copy).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
+            volumes.Delete(copy);
     }
 
     private static bool HasCreatedContainer(ServiceTask task) => task.Status.Container is not null
@@ -56,21 +57,22 @@ public static class VolumeProgress
     private static bool IsRejectedOrShutDown(ServiceTask task) =>
         task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
-    /// <summary>Reassigns a replica, such as <c>db.1</c>, to the volume on its new node. This waits until the replica
-    /// has started there, because the old node may return before that.</summary>
-    private static void CompleteFailover(StateSnapshot state, VolumeChangeSet changeSet, Volume target, string slot)
+    /// <summary>Reassigns a replica to the copy on its new node. This waits until the replica has started there,
+    /// because the old node may return before that.</summary>
+    private static void CompleteFailover(StateSnapshot state, VolumeChangeSet volumes, Volume target, string replica)
     {
-        if (changeSet.OfSlot(target.Name, slot) is { } source)
+        if (volumes.OfSlot(target.Name, replica) is { } source)
         {
-            var remaining = source.Slots.Remove(slot);
-            // If all tasks shared the old volume, it becomes stale once no replica of an existing service uses it.
+            // A volume has either one bound copy, which all its tasks mount, or independent per-node copies. When the
+            // last replica of an existing service leaves a bound copy, it becomes stale and the target becomes bound.
+            var remaining = source.Slots.Remove(replica);
             var isReplaced = source.IsBound && !remaining.Any(other => HasService(state.In(source.Namespace), other));
-            changeSet.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
+            volumes.Put(source with { Slots = isReplaced ? [] : remaining, IsStale = isReplaced });
             target = target with { IsPerNode = target.IsPerNode && !isReplaced };
         }
-        changeSet.Put(target with { Slots = target.Slots.Add(slot) });
+        volumes.Put(target with { Slots = target.Slots.Add(replica) });
     }
 
-    private static bool HasService(StateSnapshot state, string slot) =>
-        state.ServiceNamed(slot[..slot.LastIndexOf('.')]) is not null;
+    private static bool HasService(StateSnapshot state, string replica) =>
+        state.ServiceNamed(replica[..replica.LastIndexOf('.')]) is not null;
 }

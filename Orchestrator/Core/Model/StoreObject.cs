@@ -69,10 +69,10 @@ public enum Table
     Hooks = 10, // event webhooks
     ServiceHooks = 11, // deploy webhooks
     Volumes = 12,
-    Placements = 13,
+    Placements = 13, // the node on which each replica last ran
     Standalones = 14, // containers of docker run
-    UnplacedVolumes = 15,
-    StandaloneSequences = 16,
+    UnplacedVolumes = 15, // volumes that wait for their first consumer
+    StandaloneSequences = 16, // one row that serializes the placements of docker run
     Namespaces = 17,
     Users = 18,
     Roles = 19,
@@ -84,15 +84,15 @@ public enum Table
     AcmeSettings = 25,
     AcmeAccounts = 26,
     InternalCas = 27,
-    ServiceNames = 28,
+    ServiceNames = 28, // Kubernetes Services
     VolumeMoves = 29,
     BackupPolicies = 30,
     BackupRuns = 31,
     Autoscalers = 32,
     Plugins = 33,
     StackRevisions = 34,
-    PrunedFiles = 35,
-    Problems = 36,
+    PrunedFiles = 35, // pruned secrets and configs, kept for rollbacks
+    Problems = 36, // active alerts
 }
 
 [MessagePackObject]

@@ -1,21 +1,18 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>
-/// Versions of the replicated state's format, used as feature gates. Each is named after a feature that it added.
-/// swarmnet 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, and 0.4 up to 17.
-/// </summary>
+/// <summary>Versions of the replicated state's format, used as feature gates. Each is named after one feature that it
+/// added. swarmnet 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, and 0.4 up to 17.</summary>
 public static class Formats
 {
     /// <summary>The format of the first release, which all managers support.</summary>
     public const int Lowest = 4;
 
-    /// <summary>Networks, and objects with addresses on them.</summary>
     public const int Networks = 5;
 
     /// <summary>Leaders mark updates as completed. An older leader would leave them "updating" forever.</summary>
     public const int UpdateProgress = 6;
 
-    /// <summary>Rollback credentials, task notices, and agent abilities.</summary>
+    /// <summary>Registry credentials for rollbacks, warnings in task statuses, and agent capabilities.</summary>
     public const int Images = 7;
 
     /// <summary>Task start times, update failures, rollback targets, global services, and jobs.</summary>
@@ -33,19 +30,19 @@ public static class Formats
     /// <summary>Volumes, and the other records that version 0.3 added.</summary>
     public const int Volumes = 10;
 
-    /// <summary>Standalone containers, and volumes that wait for their first one.</summary>
+    /// <summary>Containers of <c>docker run</c>, and volumes that get a node only when one first mounts them.</summary>
     public const int Standalones = 11;
 
     /// <summary>An older manager would resolve a pushed tag in a registry.</summary>
     public const int PushedImages = Standalones;
 
-    /// <summary>Users, roles, namespaces, the security context, CA rotation and autolock.</summary>
+    /// <summary>Multi-tenancy: users, roles, namespaces, the security context, CA rotation and autolock.</summary>
     public const int Teams = 12;
 
     /// <summary>Domains, certificates, the mesh and network policies.</summary>
     public const int Gateway = 13;
 
-    /// <summary>Pods, service names, and the moves and backups of volumes.</summary>
+    /// <summary>Pods, Kubernetes Services, and the moves and backups of volumes.</summary>
     public const int Pods = 14;
 
     /// <summary>Autoscaling, placement by usage, evictions under memory pressure, and queues.</summary>
@@ -54,7 +51,7 @@ public static class Formats
     /// <summary>Plugins, secret drivers, and webhooks for NATS and Slack.</summary>
     public const int Plugins = 16;
 
-    /// <summary>The records that version 0.4 added to keep data and availability through operations.</summary>
+    /// <summary>The records of version 0.4 that prevent data loss and downtime during operations.</summary>
     public const int DataSafety = 17;
 
     public const int Version05 = 18;

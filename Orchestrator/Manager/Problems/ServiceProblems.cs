@@ -16,7 +16,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
     /// <summary>A new task may fail its readiness probe for this long.</summary>
     public static readonly TimeSpan ReadinessLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a killed task remains a problem.</summary>
+    /// <summary>How long a task's crash or kill counts towards a problem.</summary>
     public static readonly TimeSpan FailureWindow = TimeSpan.FromHours(1);
 
     public const string Check = "services";
@@ -31,16 +31,15 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         .Select(service => OfUnscheduledGlobal(service, state.TasksOf(service.Id).Values) ?? OfReplicas(service))
         .OfType<Problem>();
 
-    /// <summary><c>web</c>, or <c>web in namespace shop</c></summary>
     public static string NameOf(Service service) =>
         service.Spec.Name + (service.Namespace.Length == 0 ? "" : $" in namespace {service.Namespace}");
 
     public static string ArgumentsOf(Service service) => service.Spec.Name + Namespaces.Flag(service.Namespace);
 
-    /// <summary>Skips the replicated services in good health cheaply, because they are scanned all the time.</summary>
+    /// <summary>A cheap filter that skips the healthy replicated services, as all are scanned frequently.</summary>
     private IEnumerable<Service> CandidateServices()
     {
-        Func<ServiceTask, bool> isSuspect = IsSuspect;
+        Func<ServiceTask, bool> mayHaveProblem = MayHaveProblem;
         foreach (var service in state.Services.Values)
         {
             var (tasks, revision) = (state.TasksOf(service.Id), service.TemplateRevision);
@@ -48,15 +47,14 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             var filledSlots = tasks.CountWhere(
                 task => task is { Desired: TaskState.Running, Eviction: null } && task.Revision == revision);
             if (service.Spec.Mode.Kind != ModeKind.Replicated || (ulong)filledSlots < state.ReplicasOf(service)
-                || tasks.CountWhere(isSuspect) > 0)
+                || tasks.CountWhere(mayHaveProblem) > 0)
                 yield return service;
         }
     }
 
-    private bool IsSuspect(ServiceTask task) => TaskExits.HasFailed(task)
+    private bool MayHaveProblem(ServiceTask task) => TaskExits.HasFailed(task)
         || (task.Desired <= TaskState.Complete && (CrashLoopOf(task) is not null || (!IsReady(task) && IsStuck(task))));
 
-    /// <summary>Reports a global service that has no task, which happens when no node is eligible.</summary>
     private static Problem? OfUnscheduledGlobal(Service service, IEnumerable<ServiceTask> tasks)
     {
         if (service.Spec.Mode.Kind != ModeKind.Global
@@ -114,11 +112,10 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 && (GatewayOptions.Domains.IsSet(service.Spec) || !service.IngressPorts.IsEmpty);
         if (NodeEviction.IsNodeLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
-        // A slow start is expected while a backup, restore or move has locked the task's volume.
-        return !WaitsForVolumeOperation(task) && FailsToStart(task);
+        return !WaitsForVolumeOperation(task) && HasFailedToBecomeReady(task);
     }
 
-    private bool FailsToStart(ServiceTask task)
+    private bool HasFailedToBecomeReady(ServiceTask task)
     {
         if (state.IsUnscheduled(task) && task.Status.Error.Length > 0)
             return true; // the scheduler has found no node
@@ -128,23 +125,23 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (task.Status.State == TaskState.Running && !isResuming)
             return true; // it has started, but does not serve
         var age = now - (isResuming ? task.Meta.UpdatedAt : task.Meta.CreatedAt);
-        return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
+        return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit); // degraded: unready
     }
 
-    /// <summary>The backup, restore or move that the task waits for reports its own timeouts and problems.</summary>
+    /// <summary>A backup, restore or move has locked the task's volume, and reports its own timeouts.</summary>
     private bool WaitsForVolumeOperation(ServiceTask task) =>
-        task.Suspension is not null || task.IsIsolated || VolumeLocks.EvictedByLock(task)
-        || (state.IsUnscheduled(task) && VolumeLocks.IsStoppedByLock(state, task) && IsAnyVolumeLocked(task));
-
-    private bool IsAnyVolumeLocked(ServiceTask task) =>
-        state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(volume => volume.Lock is not null);
+        task.Suspension is not null // its containers are stopped in place
+        || task.IsIsolated // it gets no traffic while a database dump is loaded
+        || VolumeLocks.EvictedByLock(task)
+        || (state.IsUnscheduled(task) && VolumeLocks.IsStoppedByLock(state, task) // it replaces an evicted task
+            && state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(volume => volume.Lock is not null));
 
     private string? CrashLoopOf(ServiceTask task)
     {
         if (FailingSlot.Of(state, task, now) is { Failures: >= Defaults.CrashLoopFailures, RetryAt: not null } slot)
             return $"{state.NameOf(task)} failed {slot.Failures} times in a row"
                 + (slot.Failed is { } failed ? $": {failed.Status.Error}" : "");
-        if (!FailureCauses.IsDegraded(task))
+        if (!FailureCauses.IsDegraded(task)) // degraded: a probe fails, or a container is being restarted
             return null;
         var name = FailureCauses.ContainerOf(task);
         var restarts = task.Status.Containers.FirstOrDefault(container => container.Name == name)?.Restarts

@@ -3,15 +3,13 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>
-/// Derives the configuration of a node's HTTP proxy from its desired network state. The proxy routes domains, like an
-/// Ingress. It also implements the service mesh: nftables redirects local tasks' connections to the proxy if they go to
-/// the virtual IP and HTTP port of a service (a <see cref="MeshTarget"/>). A Kubernetes Service (in <c>view.Names</c>)
-/// has its own virtual IP, so each of its ports is an additional target (a <see cref="MeshAlias"/>). Pure.
-/// </summary>
+/// <summary>Derives the configuration of a node's HTTP proxy from its desired network state. The proxy routes domains,
+/// like an Ingress. It also implements the service mesh: nftables redirects a local task (the caller) to the proxy if
+/// it connects to a service's virtual IP and HTTP port (a <see cref="MeshTarget"/>). A Kubernetes Service has its own
+/// virtual IP, so each of its ports is an additional target (a <see cref="MeshAlias"/>). Pure.</summary>
 internal static class ProxyConfigs
 {
-    /// <param name="desired">the cluster state, and the tasks that are joining networks on this node</param>
+    /// <param name="desired">the cluster state, and the tasks that this node is preparing to start</param>
     /// <param name="before">the previous configuration. A service that has left the mesh keeps its virtual IPs in the
     /// proxy, because its open connections still pass through the proxy</param>
     internal static ProxyConfig Of(DesiredNetworkState desired, ProxyConfig? before = null)
@@ -24,7 +22,7 @@ internal static class ProxyConfigs
         var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
-        var serving = view.Tasks.Values.Where(task => (task.IsReady || task.AwaitsMinReady) && !task.Addresses.IsEmpty)
+        var ready = view.Tasks.Values.Where(task => (task.IsReady || task.AwaitsMinReady) && !task.Addresses.IsEmpty)
             .ToLookup(task => task.Service);
         return new ProxyConfig
         {
@@ -33,7 +31,7 @@ internal static class ProxyConfigs
             Services =
             [
                 .. services.Select(service =>
-                    service with { Tasks = [.. serving[service.Id].Select(task => ConfigOf(task, view))] }),
+                    service with { Tasks = [.. ready[service.Id].Select(task => ConfigOf(task, view))] }),
             ],
             Callers = services.Any(service => !service.VirtualAddresses.IsEmpty) ? [.. CallersOf(view)] : [],
             Certificates = [.. view.Certificates.Values],
@@ -47,7 +45,7 @@ internal static class ProxyConfigs
 
     /// <summary>The mesh traffic that can be redirected to a proxy with this configuration.</summary>
     internal static MeshRedirect RedirectOf(ProxyConfig config) =>
-        new([.. MeshTargets(config.Services)], HasSocketMatch: false)
+        new([.. MeshTargets(config.Services)], HasSocketMatch: false) // an nftables feature that is detected later
         {
             Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
         };
@@ -58,7 +56,7 @@ internal static class ProxyConfigs
     {
         if (mesh.HasFailed || desired.PreparedTasks.GetValueOrDefault(id) is not { } prepared)
             return true;
-        var networks = WithoutIngress(desired, prepared.Networks.Select(joined => joined.Network.Id));
+        var networks = WithoutIngress(desired, prepared.Networks.Select(attachment => attachment.Network.Id));
         var targets = MeshTargets(ServicesOf(desired.View, networks, retained: [])).ToArray();
         if (targets.Length == 0)
             return true;
@@ -100,14 +98,15 @@ internal static class ProxyConfigs
     {
         var backends = new Lazy<NameBackends>(() => new NameBackends(view));
         return (
-            from name in view.Names.Values
-            where name.Address is not null && networks.Contains(name.Spec.Network)
-            from service in backends.Value.ServicesOf(name)
-            from port in NameBackends.MeshPortsOf(name, service)
-            from address in BothFamilies(name.Address!.Address, name.Address.Address6)
+            from kubeService in view.Names.Values
+            where kubeService.Address is not null && networks.Contains(kubeService.Spec.Network)
+            from service in backends.Value.ServicesOf(kubeService)
+            from port in NameBackends.MeshPortsOf(kubeService, service)
+            from address in BothFamilies(kubeService.Address!.Address, kubeService.Address.Address6)
             select (service.Id, Alias: new MeshAlias
             {
-                Address = address, Port = port.Port, TargetPort = port.TargetPort, BySource = name.Spec.BySource,
+                Address = address, Port = port.Port, TargetPort = port.TargetPort,
+                BySource = kubeService.Spec.BySource, // sessionAffinity: ClientIP
             })).ToLookup(pair => pair.Id, pair => pair.Alias);
     }
 
@@ -119,7 +118,7 @@ internal static class ProxyConfigs
         if (before is null || view.Names.IsEmpty)
             return services;
         var current = MeshTargets(services).ToHashSet();
-        var addresses = view.Names.Values.Select(name => name.Address).OfType<NetworkAddress>()
+        var addresses = view.Names.Values.Select(kubeService => kubeService.Address).OfType<NetworkAddress>()
             .SelectMany(address => BothFamilies(address.Address, address.Address6)).ToHashSet();
         var former = (
             from service in before.Services
@@ -135,7 +134,7 @@ internal static class ProxyConfigs
             .Concat(service.Aliases.Where(alias => !alias.IsFormer)
                 .Select(alias => new MeshTarget(alias.Address, alias.Port))));
 
-    /// <summary>The networks from which clients reach the proxy: each overlay, and the link from the host.</summary>
+    /// <summary>The networks from which clients reach the proxy: each overlay, and the uplink from the host.</summary>
     private static ImmutableArray<ProxyNetwork> NetworksOf(DesiredNetworkState desired)
     {
         var withDomains = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })
@@ -157,7 +156,7 @@ internal static class ProxyConfigs
         desired,
         desired.View.Tasks.Values.Where(task => task.Node == desired.View.Self)
             .SelectMany(task => task.Addresses).Select(address => address.Network)
-            .Concat(desired.PreparedTasks.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
+            .Concat(desired.PreparedTasks.Values.SelectMany(task => task.Networks).Select(link => link.Network.Id)));
 
     /// <summary>Tasks cannot call each other on the ingress network.</summary>
     private static HashSet<NetworkId> WithoutIngress(DesiredNetworkState desired, IEnumerable<NetworkId> networks) =>
@@ -175,7 +174,7 @@ internal static class ProxyConfigs
                 .SelectMany(endpoint => BothFamilies(endpoint.Address, endpoint.Address6)),
         ],
         Policy = service.Policy,
-        BySource = service.BySource,
+        BySource = service.BySource, // session affinity by client IP
     };
 
     private static ProxyTask ConfigOf(RoutedTask task, NetworkView view) => new()

@@ -64,10 +64,10 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         return true;
     }
 
-    /// <summary>The maximum generation skips the staleness check, which the task's preparation has done.</summary>
     private async Task<VolumePopulator> CreatePopulatorAsync(
         TaskId startingTask, Mount mount, List<BundleEntry> entries, CancellationToken ct)
     {
+        // The highest generation skips the check for a newer copy of the volume. The task's preparation has done that.
         var volume = new VolumeReference
         {
             Name = EngineNames.DisplayName(mount.Source), EngineName = mount.Source, Generation = long.MaxValue,
@@ -75,9 +75,9 @@ internal sealed class TaskVolumePopulator(AgentContext agent)
         if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
             throw new IOException("the volume does not exist");
         var files = WithTargetNames(entries, mount);
+        // The populator must not replace a mounted file, because writes to it would be lost.
         var mounted = SubpathsInUse(mount.Source, startingTask);
-
-        // A container that is not a task may also have the volume's only file mounted.
+        // If the upload is a single file, any container that uses the volume may mount it, not only a task.
         if (files is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
             mounted.Add(file.Name);
         return new VolumePopulator(path, files) { Mounted = mounted };

@@ -23,7 +23,7 @@ internal sealed class ManifestStack
 
     public async Task<int> DiffAsync(CancellationToken ct)
     {
-        var (targets, namespaces) = await ReadAsync(ct);
+        var (targets, namespaces) = await PlanAsync(ct);
         await new StackDeployment(namespaces, _cli.Out) { BaseIndex = null }.ValidateAsync(isPreview: true, ct);
         if (namespaces.All(ns => ns.IsEmpty))
         {
@@ -48,18 +48,19 @@ internal sealed class ManifestStack
     {
         var (targets, namespaces, deployment) = await DeployRetrier.WithFreshPlanAsync(async () =>
         {
-            var baseIndex = await _cli.Api.GetDeploymentBaseIndexAsync(ct); // a Raft index, to detect concurrent deployments
-            var (known, deploys) = await ReadAsync(ct);
-            var attempt = new StackDeployment(deploys, _cli.Out) { BaseIndex = baseIndex };
+            var baseIndex = await _cli.Api.GetDeploymentBaseIndexAsync(ct); // Raft index for optimistic concurrency
+            var (plannedTargets, plannedNamespaces) = await PlanAsync(ct);
+            var attempt = new StackDeployment(plannedNamespaces, _cli.Out) { BaseIndex = baseIndex };
             await attempt.ValidateAsync(isPreview: false, ct);
             await attempt.SendAsync(retrier, waits: !_cli.IsOn("--detach"), ct);
-            return (known, deploys, attempt);
+            return (plannedTargets, plannedNamespaces, attempt);
         });
+        // A service without changes is still applied if it has registry credentials, which cannot be compared.
         if (namespaces.All(ns => ns.IsEmpty && !ns.Changes.Services.Any(change => change.NeedsApply)))
             _cli.Error.WriteLine(StackDeploy.UpToDate);
         await _cli.Out.FlushAsync(ct);
         foreach (var ns in namespaces.Where(ns => !ns.Changes.Services.IsEmpty && ns.Name != targets.Current))
-            _cli.Error.WriteLine(targets.In(ns.Name).Hints.Apply(
+            _cli.Error.WriteLine(targets.In(ns.Name).Hints.Apply( // adds the global flags to the suggested command
                 $"The stack has services in namespace {ns.Name}. Add -n {ns.Name} to commands for them: "
                 + $"swarmnet stack ps {_stack}"));
         return await WaitAsync(targets, namespaces, deployment, retrier, ct);
@@ -76,18 +77,18 @@ internal sealed class ManifestStack
             // The namespaces converge at the same time, and share the timeout.
             var elapsed = TimeSpan.FromSeconds((long)_cli.Context.Clock.GetElapsedTime(start).TotalSeconds);
             var timeLeft = retrier.TimeLeft < elapsed ? TimeSpan.Zero : retrier.TimeLeft - elapsed;
-            var scoped = targets.In(ns.Name);
+            var namespaceCli = targets.In(ns.Name);
             try
             {
                 var (exitCode, isComplete) =
-                    await StackDeploy.WaitAsync(scoped, ns.Changes, deployment.RevisionIn(ns), timeLeft, ct);
+                    await StackDeploy.WaitAsync(namespaceCli, ns.Changes, deployment.RevisionIn(ns), timeLeft, ct);
                 if (exitCode != ExitCode.Ok)
                     return exitCode;
                 areComplete &= isComplete;
             }
             catch (CliException e)
             {
-                throw scoped.Hints.Apply(e);
+                throw namespaceCli.Hints.Apply(e); // adds the namespace flag to the commands that the error suggests
             }
         }
         if (areComplete)
@@ -95,7 +96,7 @@ internal sealed class ManifestStack
         return ExitCode.Ok;
     }
 
-    private async Task<(TargetNamespaces Targets, IReadOnlyList<NamespaceDeploy> Steps)> ReadAsync(CancellationToken ct)
+    private async Task<(TargetNamespaces, IReadOnlyList<NamespaceDeploy>)> PlanAsync(CancellationToken ct)
     {
         var targets = await TargetNamespaces.ReadAsync(_cli, ct);
         return (targets, await ManifestDiff.CreateAsync(targets, _stack, _manifests, _prunes, ct));

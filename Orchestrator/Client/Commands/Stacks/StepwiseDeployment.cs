@@ -1,16 +1,18 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>
-/// Sends a deployment's requests one by one. This is the fallback if a manager is older than version 0.5, or if the
-/// requests exceed one Raft log entry. They are derived from the stack files and the cluster state, so running the
-/// command again completes an interrupted deployment.
-/// </summary>
+/// <summary>Sends a deployment's requests one by one. This is the fallback if a manager is older than version 0.5, or
+/// if the requests exceed one Raft log entry. Running the command again completes an interrupted deployment.</summary>
+/// <remarks>The stack's history records the deployment as a revision in each namespace. The client begins the revision
+/// before its first change there, and finishes it once it has created, updated and removed all services.</remarks>
 /// <param name="isOrderValidated">a manager has validated the requests in this order; false before version 0.4</param>
 internal sealed class StepwiseDeployment(
-    IReadOnlyList<NamespaceDeploy> namespaces, IReadOnlyList<StackRequest> requests, bool isOrderValidated, DeploymentLog log)
+    IReadOnlyList<NamespaceDeploy> namespaces, IReadOnlyList<StackRequest> requests, bool isOrderValidated,
+    DeploymentLog log)
 {
     private readonly List<StackRequest> _deferred = [];
-    private readonly HashSet<NamespaceDeploy> _withUnfinishedRevision = [];
+    private readonly HashSet<NamespaceDeploy> _begunNamespaces = [];
+
+    private bool DefersServiceRemoval => _deferred.Exists(request => !IsSecretOrConfigCleanup(request));
 
     public static void WarnOfSize(Invocation cli) => cli.Error.WriteLine(
         "Warning: the changes are too large to be stored at once, so they are sent one by one. Let no other deployment "
@@ -21,13 +23,13 @@ internal sealed class StepwiseDeployment(
     {
         if (waits)
             _deferred.AddRange(namespaces.SelectMany(DeferredRemovalsOf));
-        var first = requests.Except(_deferred).ToList();
+        var immediate = requests.Except(_deferred).ToList();
         if (isOrderValidated)
-            foreach (var request in first)
+            foreach (var request in immediate)
                 await SendAsync(request, ct);
         else
-            await LegacyDeployment.SendAsync(first, request => SendAsync(request, ct));
-        if (_deferred.TrueForAll(IsFileRemoval)) // only a deferred service removal keeps the stack's revision open
+            await LegacyDeployment.SendAsync(immediate, request => SendAsync(request, ct));
+        if (!DefersServiceRemoval)
             await FinishRevisionsAsync(ct);
     }
 
@@ -39,27 +41,29 @@ internal sealed class StepwiseDeployment(
             await request.SendAsync(ct);
             log.Write(request);
         }
-        if (!_deferred.TrueForAll(IsFileRemoval))
+        if (DefersServiceRemoval)
             await FinishRevisionsAsync(ct);
     }
 
-    private static bool IsFileRemoval(StackRequest request) => request.Phase == DeploymentPhases.Finish;
+    private static bool IsSecretOrConfigCleanup(StackRequest request) => request.Phase == DeploymentPhases.Finish;
 
     /// <summary>The removals that wait until the services have converged. For Kubernetes manifests, these are secrets
-    /// and configs, which a rollback needs. For Compose, they are services that old tasks still call.</summary>
+    /// and configs, which a rollback needs. For Compose, these are pruned services that old tasks still call.</summary>
     private List<StackRequest> DeferredRemovalsOf(NamespaceDeploy ns)
     {
         var services = ns.Changes.Services;
         if (ns.Plan.IsFromManifests)
-            return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.NamespaceOf(x) == ns)];
-        if (!isOrderValidated || !services.Any(change => change.NeedsApply || change.Current?.UpdateStatus?.State == "updating"))
-            return [];
-        var names = DeferredRemovals.Choose(
-            ns.Changes.Removed, services.Select(change => change.Current).OfType<ServiceDto>(),
-            [.. services.Select(change => change.Desired)]);
+            return services.IsEmpty
+                ? []
+                : [.. requests.Where(request => IsSecretOrConfigCleanup(request) && log.NamespaceOf(request) == ns)];
+        if (!isOrderValidated || !services.Any(x => x.NeedsApply || x.Current?.UpdateStatus?.State == "updating"))
+            return []; // the order of the requests is unknown, or no update keeps old tasks running
+        var stillCalled = DeferredRemovals.Choose(
+            ns.Changes.Removed, services.Select(service => service.Current).OfType<ServiceDto>(),
+            [.. services.Select(service => service.Desired)]);
         // Only trailing removals can be deferred. A removal before another request frees something that it needs.
         var deferred = requests.Reverse().TakeWhile(request => request.Phase == DeploymentPhases.Prune)
-            .Where(request => names.Contains(request.Name)).Reverse().ToList();
+            .Where(request => stillCalled.Contains(request.Name)).Reverse().ToList();
         DeferredRemovals.Announce(ns.Cli, deferred.Select(request => request.Name));
         return deferred;
     }
@@ -72,7 +76,7 @@ internal sealed class StepwiseDeployment(
 
     private async Task SendAsync(StackRequest request, CancellationToken ct)
     {
-        if (log.NamespaceOf(request) is { } ns && _withUnfinishedRevision.Add(ns) && !ns.Changes.IsEmpty)
+        if (log.NamespaceOf(request) is { } ns && _begunNamespaces.Add(ns) && !ns.Changes.IsEmpty)
             await StackRecording.BeginAsync(
                 ns.Cli, ns.Plan.Name, namespaces.Except([ns]).Select(other => other.Name), ct);
         await request.SendAsync(ct);

@@ -24,28 +24,19 @@ internal sealed class GroupAffinities
 
     public static GroupAffinities None { get; } = new();
 
-    /// <summary>The number of soft affinities that a node without any match violates.</summary>
+    /// <summary>The number of soft affinities that each node without a match violates. Fewer ranks better.</summary>
     public int UnmetSoftCountWithoutMatch { get; private set; }
 
-    /// <summary>Only nodes in <see cref="NodesWithOwnRank"/> are eligible.</summary>
-    public bool RequiresMatch
-    {
-        get
-        {
-            foreach (var term in _terms)
-                if (term.RequiresMatch)
-                    return true;
-            return false;
-        }
-    }
+    /// <summary>Whether a hard affinity excludes every node that has no match.</summary>
+    public bool RequiresMatch => _terms.Any(term => term.RequiresMatch);
 
-    /// <summary>The nodes that must be ranked individually. All other nodes have the same affinity rank.</summary>
+    /// <summary>The nodes that differ from the rest for some term, usually because they have a match. The scheduler
+    /// ranks these individually. All other nodes share <see cref="UnmetSoftCountWithoutMatch"/>.</summary>
     public IEnumerable<int> NodesWithOwnRank() =>
         _terms.Where(AffectsRank).SelectMany(term => term.NodesToScoreIndividually(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 
-    /// <summary>The first hard affinity that the node violates, or null.</summary>
     public Affinity? FirstUnmet(Candidate candidate)
     {
         foreach (var term in _terms)

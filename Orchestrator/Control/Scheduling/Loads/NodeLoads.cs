@@ -5,11 +5,11 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Scheduling.Loads;
 
-/// <summary>
-/// Predicts each node's resource usage: its latest sample, plus estimates for the tasks that the sample does not
-/// include yet. Loads are computed only when a scheduling run ranks nodes by usage. They are derived from the cluster
-/// state and the usage snapshot alone, so a task that has ended or was never committed stops counting.
-/// </summary>
+/// <summary>Predicts each node's resource usage: its latest sample (a measurement), plus estimates for the tasks that
+/// the sample does not include yet. This is computed only in a scheduling cycle that ranks nodes by usage.</summary>
+/// <remarks>A node's <c>Baseline</c> is the prediction at the start of the cycle, and <c>Used</c> adds the cycle's
+/// placements. Baselines depend only on the cluster state and the usage snapshot, so a task that has ended or was never
+/// committed stops counting.</remarks>
 internal sealed class NodeLoads(CandidateTable table)
 {
     private StateSnapshot _state = StateSnapshot.Empty;
@@ -20,14 +20,14 @@ internal sealed class NodeLoads(CandidateTable table)
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containersByNode;
-    private UsageEstimator _taskEstimates = new(UsageSnapshot.Empty.Averages, default);
-    private (double Cpu, double Memory, long Network)? _medianNonTaskUsage; // null if stale
+    private UsageEstimator _estimator = new(UsageSnapshot.Empty.Averages, default);
+    private (double Cpu, double Memory, long Network)? _medianSystemUsage; // null if stale
     private LoadVector _minCapacity;
 
-    /// <summary>Whether the loads were refreshed in this run. If so, the caller must add each new placement.</summary>
+    /// <summary>Whether the loads were refreshed in this cycle. If so, the caller must add each placement.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>Indexes of nodes whose load changed between runs. Only usage-based strategies read it.</summary>
+    /// <summary>The indexes of the nodes that <see cref="Activate"/> changed, for usage rankings to rerank.</summary>
     public List<int> ChangedNodes { get; } = [];
 
     /// <summary>Incremented when <see cref="ChangedNodes"/> is cleared: any load may have changed.</summary>
@@ -36,7 +36,7 @@ internal sealed class NodeLoads(CandidateTable table)
     public void BeginCycle(StateSnapshot state, UsageSnapshot? usage) =>
         (_state, _usage, IsActive) = (state.AllNamespaces, usage ?? UsageSnapshot.Empty, false);
 
-    /// <summary>Refreshes the loads once in a run, and adds the placements that the run has already made.</summary>
+    /// <summary>Refreshes the loads once per cycle, and adds the placements that the cycle has already made.</summary>
     public void Activate(CyclePlacements placed)
     {
         if (IsActive)
@@ -51,17 +51,21 @@ internal sealed class NodeLoads(CandidateTable table)
         }
     }
 
-    public UsageEstimate EstimateOf(SchedulingRequest request) => _taskEstimates.Of(request);
+    public UsageEstimate EstimateOf(SchedulingRequest request) => _estimator.Of(request);
 
+    /// <summary>The measured average of the service's tasks, or else an assumption from its reservations.</summary>
     public LoadVector ExpectedUsageOf(ServiceTask task) =>
-        _taskEstimates.Measured(task.ServiceId) ?? _taskEstimates.Assumed(_state.SpecOf(task).Template);
+        _estimator.Measured(task.ServiceId) ?? _estimator.Assumed(_state.SpecOf(task).Template);
 
     /// <summary>Null if the task is not in its node's latest report.</summary>
     public LoadVector? SampleOf(ServiceTask task) => _usage.Of(task) is { } sample ? LoadVector.Of(sample.Rates) : null;
 
+    /// <summary>Adds a new placement to the node's load. The caller reranks the node.</summary>
     public void Add(Candidate node, SchedulingRequest request) => node.Load!.Used += request.Estimate?.Expected
-        ?? _taskEstimates.Measured(request.Service) ?? _taskEstimates.Assumed(request.Spec.Template);
+        ?? _estimator.Measured(request.Service) ?? _estimator.Assumed(request.Spec.Template);
 
+    /// <summary>Recomputes a node's baseline only if one of its inputs has changed: the node's sample or tasks, the
+    /// estimator, the standalone containers or, for a node without a sample, the median of the other nodes.</summary>
     private void Refresh()
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
@@ -71,34 +75,34 @@ internal sealed class NodeLoads(CandidateTable table)
             ChangedNodes.Clear();
             Epoch++;
         }
-        var changed = UpdatePredictors(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
-        var (hasNewEstimates, hasNewContainers) = (UpdateTaskEstimates(hasNewNodes), UpdateStandalones());
+        var (hasNewSampleOrTasks, hasCreatedLoads) = UpdatePredictors(weights, isNewSnapshot, hasNewWeights);
+        var (hasNewEstimator, hasNewContainers) = (UpdateEstimator(hasCreatedLoads), UpdateStandalones());
         (_lastUsage, _weights) = (_usage, weights);
-        var isMedianStale = isNewSnapshot || hasNewNodes;
+        var isMedianStale = isNewSnapshot || hasCreatedLoads;
         if (isMedianStale)
-            _medianNonTaskUsage = null;
+            _medianSystemUsage = null;
         foreach (var node in table.All)
         {
             var load = node.Load!;
             var usesStaleMedian = isMedianStale && load.Predictor.Sample is null;
-            if (hasNewEstimates || hasNewContainers || changed[node.Index] || usesStaleMedian)
+            if (hasNewSampleOrTasks[node.Index] || hasNewEstimator || hasNewContainers || usesStaleMedian)
                 load.Baseline = Predict(node);
             if (load.Used != load.Baseline)
                 ChangedNodes.Add(node.Index);
-            load.Used = load.Baseline; // the previous run's placements now count only if they were committed
+            load.Used = load.Baseline; // the previous cycle's placements now count only if they were committed
         }
     }
 
-    /// <returns>whether the estimates for tasks have changed; they depend on the smallest node's capacity</returns>
-    private bool UpdateTaskEstimates(bool hasNewNodes)
+    /// <returns>whether it was replaced, because the services' averages or the smallest capacity changed</returns>
+    private bool UpdateEstimator(bool mayHaveNewCapacities)
     {
-        var smallest = hasNewNodes
+        var smallest = mayHaveNewCapacities
             ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
             : _minCapacity;
-        var hasNewEstimates = smallest != _minCapacity || !ReferenceEquals(_usage.Averages, _lastUsage?.Averages);
-        if (hasNewEstimates)
-            (_minCapacity, _taskEstimates) = (smallest, new UsageEstimator(_usage.Averages, smallest));
-        return hasNewEstimates;
+        var isOutdated = smallest != _minCapacity || !ReferenceEquals(_usage.Averages, _lastUsage?.Averages);
+        if (isOutdated)
+            (_minCapacity, _estimator) = (smallest, new UsageEstimator(_usage.Averages, smallest));
+        return isOutdated;
     }
 
     private bool UpdateStandalones()
@@ -112,11 +116,13 @@ internal sealed class NodeLoads(CandidateTable table)
         return true;
     }
 
-    /// <returns>for each node index, whether the node's sample or tasks have changed</returns>
-    private bool[] UpdatePredictors(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
+    /// <summary>Passes each node's sample and tasks to its predictor. Creates a <see cref="NodeLoad"/> for each node
+    /// that has none, and for all nodes if the weights have changed.</summary>
+    private (bool[] HasNewSampleOrTasks, bool HasCreatedLoads) UpdatePredictors(
+        ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights)
     {
-        var changed = new bool[table.Count];
-        hasNewNodes = false;
+        var hasNewSampleOrTasks = new bool[table.Count];
+        var hasCreatedLoads = false;
         // A merge join: the table and the tasks by node are both sorted by node ID.
         using var tasksByNode = _state.ByNode.GetEnumerator();
         var hasEntry = tasksByNode.MoveNext();
@@ -131,35 +137,35 @@ internal sealed class NodeLoads(CandidateTable table)
             var isNew = node.Load is null || hasNewWeights;
             var load = isNew ? node.Load = new NodeLoad(node.Node, weights) : node.Load!;
             var sample = isNew || isNewSnapshot ? _usage.Nodes.GetValueOrDefault(node.Node.Id) : load.Predictor.Sample;
-            changed[node.Index] = load.Predictor.Update(sample, tasks);
-            hasNewNodes |= isNew;
+            hasNewSampleOrTasks[node.Index] = load.Predictor.Update(sample, tasks);
+            hasCreatedLoads |= isNew;
         }
-        return changed;
+        return (hasNewSampleOrTasks, hasCreatedLoads);
     }
 
     private LoadVector Predict(Candidate node)
     {
         var predictor = node.Load!.Predictor;
-        var used = predictor.Predict(_taskEstimates, _state);
+        var used = predictor.Predict(_estimator, _state);
         if (predictor.Sample is null)
-            used += EstimateNonTaskUsage(node.Load.Capacity);
+            used += EstimateSystemUsage(node.Load.Capacity);
         if (_containersByNode is null)
             return used;
         // Add an estimate for each standalone container (docker run) that started too recently for the sample.
         foreach (var container in _containersByNode[node.Node.Id])
             if (predictor.Sample is null || container.Meta.CreatedAt > predictor.Sample.At - LoadPredictor.WarmUp)
-                used += _taskEstimates.Assumed(container.Reservations);
+                used += _estimator.Assumed(container.Reservations);
         return used;
     }
 
     /// <summary>Estimates the usage outside tasks on a node without samples: the median of the other nodes.</summary>
-    private LoadVector EstimateNonTaskUsage(LoadVector capacity)
+    private LoadVector EstimateSystemUsage(LoadVector capacity)
     {
-        var (cpu, memory, network) = _medianNonTaskUsage ??= MedianNonTaskUsage();
+        var (cpu, memory, network) = _medianSystemUsage ??= MedianSystemUsage(); // CPU and memory are fractions
         return new((long)(cpu * capacity.Cpu), (long)(memory * capacity.Memory), network, network);
     }
 
-    private (double Cpu, double Memory, long Network) MedianNonTaskUsage()
+    private (double Cpu, double Memory, long Network) MedianSystemUsage()
     {
         NodeLoad[] sampled =
             [.. table.All.ToArray().Select(node => node.Load!).Where(load => load.Predictor.Sample is not null)];

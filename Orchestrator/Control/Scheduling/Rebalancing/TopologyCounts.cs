@@ -11,9 +11,9 @@ internal sealed class TopologyCounts
         _ranking = ranking;
         if (group.Request.SpreadKeys.IsEmpty)
             return;
-        foreach (var candidate in group.GroupRanked)
-            foreach (var domain in DomainsOf(candidate))
-                _tasksPerDomain[domain] = _tasksPerDomain.GetValueOrDefault(domain) + group.ActiveTasksOn(candidate);
+        foreach (var node in group.GroupRanked) // includes every node that has one of the service's tasks
+            foreach (var domain in DomainsOf(node))
+                _tasksPerDomain[domain] = _tasksPerDomain.GetValueOrDefault(domain) + group.ActiveTasksOn(node);
     }
 
     /// <summary>The task count of each topology domain that contains the node, outermost first.</summary>

@@ -5,17 +5,16 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Storing a PersistentVolume or ResourceQuota needs the permission for its effect.</summary>
-/// <remarks>It takes effect later, with the permissions of the next user who runs apply.</remarks>
+/// <summary>Prevents privilege escalation through <c>swarmnet apply</c>, which stores PersistentVolumes and
+/// ResourceQuotas as configs. They take effect later, with the permissions of the next user who runs apply. The user
+/// who stores one must therefore have the permission to mount host paths, or to change quotas.</summary>
 internal static class AppliedObjectAdmission
 {
     public static void Admit(Caller caller, ImmutableArray<Change> changes)
     {
-        foreach (var change in changes)
+        foreach (var config in changes.Select(change => change.Value).OfType<Config>())
         {
-            if (change.Value is not Config config)
-                continue;
-            var kind = config.Labels.GetValueOrDefault(AppliedLabels.Origin)?.Split('/')[0];
+            var kind = config.Labels.GetValueOrDefault(AppliedLabels.Origin)?.Split('/')[0]; // the label is Kind/name
             if (kind == "PersistentVolume")
                 Require(new Permission(Verb.Use, HostPermissions.Mount), Namespaces.FromStored(config.Namespace));
             else if (kind == "ResourceQuota")

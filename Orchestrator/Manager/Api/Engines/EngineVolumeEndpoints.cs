@@ -12,11 +12,9 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>
-/// Docker's volume API. In a cluster, several nodes may have a Docker volume with the same name, and <c>NODE/NAME</c>
-/// selects one node's copy of the volume. The current copy is the one that tasks mount. An unplaced volume exists only
-/// in the cluster state, like a PersistentVolumeClaim that waits for its first consumer.
-/// </summary>
+/// <summary>Docker's volume API. In a cluster, several nodes may have a Docker volume with the same name, and
+/// <c>NODE/NAME</c> selects one node's copy. Tasks mount the current copy. An <see cref="UnplacedVolume"/> exists only
+/// in the cluster state, like a PersistentVolumeClaim that waits for its first consumer.</summary>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -35,14 +33,14 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         context.Engines.For(http) switch
         {
             { IsCluster: false, Engines: [var local] } => onHost?.Invoke(http, local) ?? local.ForwardAsync(http),
-            var view => onCluster(http, view),
+            var view => onCluster(http, view), // also outside a cluster, if this host has no Docker engine
         };
 
     private async Task InspectOnHostAsync(HttpContext http, NodeEngine engine)
     {
-        var resolved = await new EngineGuard(context, engine).ResolveAsync([http.RouteText("id")], http.RequestAborted);
-        await engine.ForwardAsync(
-            http, resolved is [var volume] ? $"/volumes/{Uri.EscapeDataString(volume.EngineName)}" : null);
+        var copies = await new EngineGuard(context, engine).ResolveAsync([http.RouteText("id")], http.RequestAborted);
+        await engine.ForwardAsync( // EngineName is the name of the Docker volume that holds the current copy
+            http, copies is [var copy] ? $"/volumes/{Uri.EscapeDataString(copy.EngineName)}" : null);
     }
 
     private async Task RemoveOnHostAsync(HttpContext http, NodeEngine engine)
@@ -54,32 +52,33 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         await engine.ForwardAsync(http);
     }
 
+    /// <summary>Lists the volumes of reachable nodes, then those of unreachable nodes, then unplaced ones.</summary>
     private static async Task ListAsync(HttpContext http, EngineView view)
     {
         var filters = ListFilters.Unchecked(http);
         var target = EngineFilters.TargetOf(http, filters);
-        var (found, unreachable) = await view.FilterByNode(filters[EngineFilters.Node])
+        var (responses, unreachable) = await view.FilterByNode(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
         var isFiltered = filters.Keys.Any(key => key != EngineFilters.Node);
-        var enginesByVolume = EnginesByVolume(view, found, isFiltered);
+        var enginesByVolume = EnginesByVolume(view, responses, isFiltered);
         // Compose compares these names with its containers' mounts, and recreates a container if they differ.
         var isCompose = EngineFilters.AreFromCompose(filters);
-        var placed = new List<JsonNode>();
-        foreach (var (engine, list) in found)
+        var onReachable = new List<JsonNode>();
+        foreach (var (engine, list) in responses)
             foreach (var volume in list.Field("Volumes").Items())
             {
                 if (!isCompose)
                     volume["Name"] = ListedName(volume.Text("Name"), engine);
-                placed.Add(WithNode(volume, engine));
+                onReachable.Add(WithNode(volume, engine));
             }
-        // The volumes of unreachable nodes come from their last reports. UnplacedVolume only serves to format them.
-        var lastKnown = unreachable.SelectMany(node => ReportedNames(node.Engine)
+        // These names come from each node's last report. They borrow the type UnplacedVolume for its JSON format.
+        var onUnreachable = unreachable.SelectMany(node => ReportedNames(node.Engine)
             .Select(name => new UnplacedVolume { Name = ListedName(name, node.Engine), Driver = "Host Down" })
             .Where(volume => filters["dangling"].Count == 0 && Matches(filters, volume)));
-        var withoutEngine = lastKnown.Concat(UnplacedToList(view, filters, placed));
+        var unplaced = UnplacedToList(view, filters, onReachable);
         await JsonTree.RespondAsync(http, new JsonObject
         {
-            ["Volumes"] = placed.Concat(withoutEngine.Select(ToDockerJson)).ToJson(),
+            ["Volumes"] = onReachable.Concat(onUnreachable.Concat(unplaced).Select(ToDockerJson)).ToJson(),
             ["Warnings"] = unreachable.IsEmpty ? null : unreachable.Select(node => node.Error).ToJson(),
         });
 
@@ -96,9 +95,9 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 
     /// <summary>An unplaced volume matches no node filter, and counts as dangling.</summary>
     private static IEnumerable<UnplacedVolume> UnplacedToList(
-        EngineView view, ListFilters filters, List<JsonNode> placed)
+        EngineView view, ListFilters filters, List<JsonNode> alreadyListed)
     {
-        var listed = placed.Select(volume => volume.Text("Name")).ToHashSet();
+        var listed = alreadyListed.Select(volume => volume.Text("Name")).ToHashSet();
         return (view.Manager?.Store.Current.UnplacedVolumes.Values ?? [])
             .Where(volume => Matches(filters, volume) && !listed.Contains(volume.Name))
             .Where(_ => filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", on => on is "true" or "1"));
@@ -221,7 +220,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             http.RequestAborted);
     }
 
-    /// <returns><c>NODE/NAME</c>; null unless the text is the name of a volume with one current copy</returns>
+    /// <returns><c>NODE/NAME</c> of the copy that tasks mount; null unless the volume has exactly one</returns>
     private static string? CurrentCopyOf(EngineView view, string text) =>
         view.IsCluster && !text.Contains('/') && CurrentCopies.Of(view.Manager.Store.Current, text) is [var copy]
             ? $"{copy.NodeId}/{copy.EngineName}"

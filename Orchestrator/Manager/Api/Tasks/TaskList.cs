@@ -17,20 +17,20 @@ internal static class TaskList
         var nodes = filters["node"].Select(text => Lookups.Node(state, text).Id).ToHashSet();
         var states = filters["desired-state"].Select(ParseState).ToHashSet();
         var (upToDate, awaitsDeletion) = (ParseFlag(filters, "_up-to-date"), ParseFlag(filters, "_awaits-deletion"));
-        var checks = new Dictionary<ServiceId, UpToDate>();
+        var checkerByService = new Dictionary<ServiceId, UpToDate>();
         return Candidates(state, services, nodes).Where(task =>
             (services.Count == 0 || services.Contains(task.ServiceId))
             && (nodes.Count == 0 || (task.NodeId is { } node && nodes.Contains(node)))
             && (states.Count == 0 || states.Contains(Restarts.DesiredOf(state, task)))
-            && (upToDate is null || IsUpToDate(state, task, checks) == upToDate)
+            && (upToDate is null || IsKeptByUpdate(state, task, checkerByService) == upToDate)
             && (awaitsDeletion is null || AwaitsDeletion(task) == awaitsDeletion)
             && filters.AnyPrefix("id", task.Id.Value)
             && filters.Any("runtime", runtime => runtime == "container")
             && SpecMatches(state, task, filters));
 
-        // True for a pod of an older template, which the update strategy OnDelete keeps until a user deletes it.
+        // The update strategy OnDelete keeps a pod of an older template until a user deletes it.
         bool AwaitsDeletion(ServiceTask task) =>
-            IsUpToDate(state, task, checks) && !checks[task.ServiceId].RunsTemplate(task);
+            IsKeptByUpdate(state, task, checkerByService) && !checkerByService[task.ServiceId].RunsTemplate(task);
     }
 
     /// <summary>For a removed service, matches the name and labels of the task's revision.</summary>
@@ -57,15 +57,16 @@ internal static class TaskList
         return state.TasksOf(id).IsEmpty ? Lookups.Service(state, text).Id : id;
     }
 
-    /// <summary>Also true for old tasks that an update keeps, so that clients do not wait for them forever.</summary>
-    private static bool IsUpToDate(StateSnapshot state, ServiceTask task, Dictionary<ServiceId, UpToDate> checks)
+    /// <summary>Whether the task has the current revision, or an older one that the update will not replace. Both
+    /// count as up to date, so that clients do not wait forever for a replacement.</summary>
+    private static bool IsKeptByUpdate(StateSnapshot state, ServiceTask task, Dictionary<ServiceId, UpToDate> checkers)
     {
         if (state.Service(task.ServiceId) is not { } service)
             return false;
-        if (!checks.TryGetValue(service.Id, out var check))
-            checks[service.Id] = check = new UpToDate(state, service);
+        if (!checkers.TryGetValue(service.Id, out var keptTasks))
+            checkers[service.Id] = keptTasks = new UpToDate(state, service);
         return task.Revision == service.TemplateRevision
-            || (task.Desired <= TaskState.Complete && check.Includes(task));
+            || (task.Desired <= TaskState.Complete && keptTasks.Includes(task));
     }
 
     private static TaskState ParseState(string text)

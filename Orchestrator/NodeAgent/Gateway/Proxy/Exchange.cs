@@ -54,13 +54,13 @@ internal sealed class Exchange
     /// <summary>Null in the gateway, which serves domains, and for a container that is not a task.</summary>
     public ProxyCaller? Caller { get; set; }
 
-    /// <summary>Null unless the caller dialled a service name, which is like a Kubernetes Service.</summary>
+    /// <summary>The Kubernetes Service address and port that the caller connected to; null for any other.</summary>
     public MeshAlias? Alias { get; set; }
 
     /// <summary>The name that basic authentication has verified.</summary>
     public string? User { get; set; }
 
-    /// <summary>The headers and cookies from a forward authentication service; null without one.</summary>
+    /// <summary>The headers and cookies from forward authentication; null if the route does not use it.</summary>
     public AuthResult? Approval { get; set; }
 
     /// <summary>0 for the inferred port of each task.</summary>
@@ -86,6 +86,7 @@ internal sealed class Exchange
     /// <summary>The response began successfully, and then ended in a server error.</summary>
     public bool HasFailedLate { get; private set; }
 
+    /// <summary>The request was rejected by a rate or concurrency limit.</summary>
     public bool IsLimited { get; private set; }
 
     /// <summary>The time to the response headers.</summary>
@@ -141,6 +142,7 @@ internal sealed class Exchange
             HasFailedLate = true;
     }
 
+    /// <summary>Responds without a task: with the proxy's own text, or a relayed forward-auth denial.</summary>
     public async Task ReplyAsync(LocalReply reply)
     {
         var response = _http.Response;

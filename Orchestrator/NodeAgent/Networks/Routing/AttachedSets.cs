@@ -12,7 +12,8 @@ internal sealed class AttachedSets
     private readonly Dictionary<string, string> _chains = new(StringComparer.Ordinal);
     private readonly HashSet<SourceAddress> _sources = [];
 
-    /// <summary>"from" maps an interface to its network's chain; "own" sets list its valid source addresses.</summary>
+    /// <summary>"from" maps an interface to its network's chain. "own4" and "own6" prevent spoofing: they list each
+    /// interface's valid source addresses.</summary>
     internal static ImmutableArray<string> Names { get; } = [From, "own4", "own6"];
 
     /// <param name="listings">one for each of <see cref="Names"/></param>
@@ -32,17 +33,18 @@ internal sealed class AttachedSets
     }
 
     /// <summary>An idempotent nft script that removes deleted interfaces' elements, and adds missing ones.</summary>
-    /// <param name="links">the existing interfaces by name, each with the alias that encodes its attachment</param>
+    /// <param name="links">the existing interfaces by name, each with its ifalias, which encodes its attachment</param>
     internal string Changes(IReadOnlyDictionary<string, string> links)
     {
         var text = new StringBuilder();
         foreach (var (name, chain) in _chains.Where(entry => !links.ContainsKey(entry.Key)))
             Remove(From, $"\"{name}\"", $" : jump {chain}");
-        var stale = _sources.Where(own => !links.ContainsKey(own.Interface)).ToArray();
-        foreach (var own in stale)
-            Remove($"own{VethPair.Family(own.Address)}", $"\"{own.Interface}\" . {own.Address}");
-        var kept = _sources.Except(stale).Select(own => own.Address).ToHashSet();
-        foreach (var address in stale.Select(own => own.Address).Distinct().Where(address => !kept.Contains(address)))
+        var stale = _sources.Where(source => !links.ContainsKey(source.Interface)).ToArray();
+        foreach (var source in stale)
+            Remove($"own{VethPair.Family(source.Address)}", $"\"{source.Interface}\" . {source.Address}");
+        // The hairpin sets enable NAT for a task's calls to itself. Keep an address that another interface still uses.
+        var inUse = _sources.Except(stale).Select(source => source.Address).ToHashSet();
+        foreach (var address in stale.Select(source => source.Address).Except(inUse))
             Remove($"hairpin{VethPair.Family(address)}", $"{address} . {address}");
 
         foreach (var (name, alias) in links)

@@ -2,21 +2,21 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Sets the MAC addresses of VXLAN frames from the packet marks of <see cref="RouterRules"/>.</summary>
-/// <remarks>
-/// The egress hook of nftables cannot do this: it needs Linux 5.16, and is skipped for packets that have passed a
-/// bandwidth limit. So tc redirects marked frames to the device's ingress hook, which rewrites and resends them.
-/// Received frames have no mark, because the kernel clears it between namespaces.
-/// </remarks>
+/// <summary>Sets the MAC addresses of VXLAN frames from the packet marks of <see cref="RouterRules"/>, so that a reply
+/// returns to the node that forwarded the request.</summary>
+/// <remarks>The egress hook of nftables cannot do this: it needs Linux 5.16, and is skipped for packets that have
+/// passed a bandwidth limit. So tc redirects marked frames to the device's ingress hook, which rewrites and resends
+/// them. Received frames have no mark, because the kernel clears it between namespaces.</remarks>
 internal static class MacRewriter
 {
     internal const string Table = "netdev sn_frames";
 
-    /// <summary>
-    /// For <c>nft -f</c>. Marks 0x10000 (an external client) and 0x80000 (a task that calls a published port) set bytes
-    /// 3 and 4 of the source MAC (<c>@ll,64,16</c>): see <see cref="OverlayAddresses.ClientMac"/>. Clearing the mark
-    /// lets the frame pass <see cref="Redirect"/> and the host's routing rules, such as Tailscale's, without a match.
-    /// </summary>
+    /// <summary>For <c>nft -f</c>. A node's MAC is 02:73:6e:00 followed by the node's number.</summary>
+    /// <remarks>A request's source MAC tells the receiver who sent it. Bytes 3 and 4 (<c>@ll,64,16</c>) become 6e:80
+    /// for an external client (mark 0x10000), and 6e:40 for a task that calls a published port (mark 0x80000).
+    /// A reply is addressed to a placeholder MAC, and its mark is the number of the node that forwarded the request.
+    /// The map <c>mac_of</c> gives that node's MAC. Finally, clearing the mark keeps the frame from matching
+    /// <see cref="Redirect"/> again, or the host's routing rules, such as Tailscale's.</remarks>
     internal const string Rules = $$"""
         add table {{Table}}
         flush table {{Table}}
@@ -38,10 +38,8 @@ internal static class MacRewriter
         + $"filter replace dev vx0 egress protocol all pref 1 handle 1 bpf bytecode \"{HasMark}\" "
         + "action mirred ingress redirect dev vx0\n";
 
-    /// <summary>
-    /// Deletes the egress chain of version 0.3 and earlier. It must share a transaction with the first elements of
-    /// <c>mac_of</c>. Until then both chains run, which is harmless.
-    /// </summary>
+    /// <summary>Deletes the egress chain that version 0.3 and earlier used. Run it in the nft transaction that first
+    /// fills <c>mac_of</c>, which the new chain needs. Until then both chains run, which is harmless.</summary>
     internal const string RemoveEgressChain = "add table netdev sn\ndelete table netdev sn\n";
 
     /// <summary>Classic BPF: <c>ld mark; ret a</c>. Not all kernels are built with the mark match of u32.</summary>

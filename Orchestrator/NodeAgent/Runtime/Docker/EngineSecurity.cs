@@ -19,10 +19,10 @@ internal static class EngineSecurity
             host.PidMode = "host";
         foreach (var (source, target, permissions) in privileges.Devices)
             host.Devices!.Add(new() { PathOnHost = source, PathInContainer = target, CgroupPermissions = permissions });
-        // Only a bind can relabel a directory for SELinux, and may have a source that does not exist yet.
-        foreach (var scratch in task.Scratch)
-            host.Binds =
-                [.. host.Binds ?? [], $"{scratch.Source}:{scratch.Target}:{(scratch.ReadOnly ? "ro" : "rw")},z"];
+        // Scratch volumes are like emptyDir. They use HostConfig.Binds, because HostConfig.Mounts can neither relabel a
+        // directory for SELinux ("z") nor have a source that does not exist yet.
+        foreach (var mount in task.Scratch)
+            host.Binds = [.. host.Binds ?? [], $"{mount.Source}:{mount.Target}:{(mount.ReadOnly ? "ro" : "rw")},z"];
         if (privileges.ServiceAccount is { } account)
         {
             host.Binds = [.. host.Binds ?? [], $"{account.FilesPath}:{ServiceAccountFolder.MountPoint}:ro,z"];
@@ -34,7 +34,7 @@ internal static class EngineSecurity
             ];
         }
 
-        // Override the label: an image could set it, and so attach the container to any network of the engine.
+        // The agent later connects the networks in this label, so a restricted task must not inherit it from its image.
         if (privileges.Restrictions != HostRestrictions.None)
             body.Labels![LabelNames.PendingNetworks] = "{}";
         return body;

@@ -11,8 +11,6 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// Docker swarm, and <c>state.New</c> is the swarmnet cluster.</summary>
 internal sealed class SpecTranslation(ImportState state, OldService service, List<ImportFinding> findings)
 {
-    private const int AnonymousNameLength = 64;
-
     private string Subject => $"service {service.Name}";
 
     public static string OnHosts(IReadOnlyList<string> hosts) =>
@@ -21,7 +19,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     /// <returns>a spec that refers to networks by name; its secrets and configs still have Swarm's ids</returns>
     public ServiceSpecDto Translate(DataPlanner data)
     {
-        var spec = ServiceClient.SpecFrom(service.Original);
+        var spec = ServiceClient.SpecFrom(service.Original); // Swarm's JSON spec, as it was before the import began
         var task = spec.TaskTemplate!;
         foreach (var field in DroppedFields(service.Original, ServiceClient.ToJson(spec), ""))
             Warn(ImportRisks.Setting, $"swarmnet has no setting {field}");
@@ -89,6 +87,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
                     + $"opposite result on {ImportState.Join(differing)}");
             yield return text;
         }
+        // swarmnet pins tasks to their volume's node. It cannot do so for host paths, or one volume on several nodes.
         if (!data.NeedsConstraint(service))
             yield break;
         var hostConstraint = OnHosts(data.HostsOf(service));
@@ -120,17 +119,17 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     {
         if (port.PublishedPort != 0 || port.PublishMode == "host")
             return port;
-        var chosen = service.Current.Endpoint.Ports?.FirstOrDefault(actual =>
-            actual.TargetPort == port.TargetPort && actual.Protocol == (port.Protocol ?? "tcp") && IsAutomatic(actual));
+        var chosen = service.Current.Endpoint.Ports?.FirstOrDefault(live =>
+            live.TargetPort == port.TargetPort && live.Protocol == (port.Protocol ?? "tcp") && IsChosenBySwarm(live));
         if (chosen is null)
             return port;
         Note($"it keeps port {chosen.PublishedPort}, which Swarm chose for target port {port.TargetPort}");
         return port with { PublishedPort = chosen.PublishedPort };
     }
 
-    /// <summary>Whether Swarm chose this port of the routing mesh.</summary>
-    private bool IsAutomatic(PortConfigDto port) => port.PublishMode != "host" && service.Spec.EndpointSpec!.Ports!.All(
-        specified => (specified.PublishedPort, specified.Protocol) != (port.PublishedPort, port.Protocol));
+    /// <summary>Whether the running service has this routing mesh port although its spec does not list it.</summary>
+    private bool IsChosenBySwarm(PortConfigDto live) => live.PublishMode != "host" && service.Spec.EndpointSpec!.Ports!
+        .All(specified => (specified.PublishedPort, specified.Protocol) != (live.PublishedPort, live.Protocol));
 
     private string ImageAdvice(string image) => state.New.Images.GetValueOrDefault(image) switch
     {
@@ -140,7 +139,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         _ => "",
     };
 
-    /// <summary>Warns that new tasks lose the data of anonymous volumes, including an image's VOLUME.</summary>
+    /// <summary>Warns that new tasks lose the data of anonymous (per-task) volumes, such as image VOLUMEs.</summary>
     private void ReportMounts(ServiceSpecDto spec)
     {
         var mounts = spec.Mounts().ToList();
@@ -150,7 +149,7 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
         var anonymous = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Anonymous);
         var targets = anonymous.Select(storage => storage.Mount).Concat(imageVolumes).Select(mount => mount.Target);
         foreach (var target in targets.Distinct())
-            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // the service's import has not begun
+            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null) // no record: its import has not begun
                 findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
                     + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
             else
@@ -164,16 +163,14 @@ internal sealed class SpecTranslation(ImportState state, OldService service, Lis
     }
 
     private static bool IsAnonymousName(string? volume) =>
-        volume is { Length: AnonymousNameLength } && volume.All(char.IsAsciiHexDigitLower);
+        volume is { Length: 64 } && volume.All(char.IsAsciiHexDigitLower); // as Docker generates it
 
     private void ReportBindMounts(List<MountDto> mounts)
     {
-        var byIsSocket = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
-            .ToLookup(source => source.EndsWith("/docker.sock", StringComparison.Ordinal));
-        var (sockets, paths) = (byIsSocket[true], byIsSocket[false]);
-        if (sockets.Any())
+        var paths = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "").ToList();
+        if (paths.RemoveAll(path => path.EndsWith("/docker.sock", StringComparison.Ordinal)) > 0)
             Note("through the Docker socket it sees swarmnet's services, and no longer Swarm's");
-        if (paths.Any())
+        if (paths.Count > 0)
             Note($"bind mounts are not copied, and must exist on its nodes: {ImportState.Join(paths)}");
     }
 
